@@ -43,6 +43,7 @@ pub use state::facts::Facts;
 pub(crate) use state::jobs::rare::RareJobs;
 pub(crate) use state::jobs::schedules::{Schedule, Timing};
 pub use state::series;
+pub(crate) use state::wake_ups::missing_link::describe_chain;
 pub use views::check;
 pub use views::runbook;
 pub(crate) use views::shown_facts::ShownFacts;

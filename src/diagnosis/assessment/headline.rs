@@ -9,7 +9,9 @@ use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
 use crate::diagnosis::rule::policy::{Policy, Reason};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
+use crate::diagnosis::state::jobs::forecast::{empty_in_s, forecast};
 use crate::diagnosis::state::jobs::rare::RareJobs;
+use crate::diagnosis::state::wake_ups::missing_link::{about_wake_ups, do_wake_ups_work};
 use crate::diagnosis::views::shown_facts::first_facts;
 use crate::diagnosis::words::backlog::describe_size;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S, WORKED_OFF_WITHIN_S};
@@ -230,7 +232,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {}", show(facts.trend.now.arrived), facts.done_text(done));
     let has_backlog = *waiting >= LARGE_BACKLOG || facts.oldest() >= WAITS_S;
-    let end = if has_backlog { facts.forecast() } else { None };
+    let end = if has_backlog { forecast(facts) } else { None };
     let mut parts = Vec::new();
     if has_backlog {
         parts.extend([rates.clone(), describe_size(facts)]);
@@ -247,7 +249,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     parts.extend(health.answers().into_iter().filter_map(Answer::text));
     parts.extend(health.remarks.iter().cloned());
     // How soon a claim follows a wake-up says nothing about the jobs of a backlog.
-    parts.extend(facts.about_wake_ups().filter(|_| !has_backlog || !facts.do_wake_ups_work()));
+    parts.extend(about_wake_ups(facts).filter(|_| !has_backlog || !do_wake_ups_work(facts)));
     if [&health.starts, &health.succeeds, &health.ends] == [&Answer::Idle; 3] {
         parts.push(next_scheduled(facts));
     }
@@ -260,7 +262,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     } else if health.awaits_a_start {
         (answer("waiting", Reason::TooYoung, "waiting", detail), facts.waiting())
     } else if let Some(end) = end.filter(|_| facts.oldest() > facts.shortest_patience(None)) {
-        let found = match facts.empty_in_s() <= Some(WORKED_OFF_WITHIN_S) {
+        let found = match empty_in_s(facts) <= Some(WORKED_OFF_WITHIN_S) {
             true => answer("catching-up", Reason::NothingFound, "catching up", detail),
             false => answer("healthy", Reason::NothingFound, "healthy", detail),
         };

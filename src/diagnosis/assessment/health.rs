@@ -7,6 +7,8 @@ use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::deaths::about_deaths;
+use crate::diagnosis::state::jobs::failures::{are_ends_reported, awaits_successes, may_show_successes};
 use crate::diagnosis::state::jobs::schedules::Timing;
 use crate::model::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
@@ -93,9 +95,9 @@ impl Health {
         match level {
             Level::Ok | Level::Unknown => {
                 self.too_early().is_some()
-                    || matches!(facts.why_wait_is_unknown(), Some(Trouble::NotApplicable(_)))
+                    || matches!(why_wait_is_unknown(facts), Some(Trouble::NotApplicable(_)))
             }
-            Level::Warn => facts.may_show_successes(),
+            Level::Warn => may_show_successes(facts),
             Level::Critical => {
                 let has_critical_cause = verdicts.all().any(|(finding, judged)| {
                     finding.level == Level::Critical && !finding.is_harm() && judged.verdict == Verdict::Bad
@@ -136,23 +138,21 @@ impl Health {
     }
 }
 
-impl Facts<'_> {
-    /// Why waiting jobs have no age, if none was seen to start either.
-    fn why_wait_is_unknown(self) -> Option<Trouble> {
-        if self.awaited_ready()? == 0 || self.quiet_s().is_some_and(|quiet| quiet <= STOPPED_AFTER_S) {
-            return None;
-        }
-        if self.are_due_times_null() {
-            return Some(Trouble::NotApplicable("the waiting jobs have no due time".to_owned()));
-        }
-        self.sample.vitals.oldest_ready.trouble().cloned()
+/// Why waiting jobs have no age, if none was seen to start either.
+fn why_wait_is_unknown(facts: Facts<'_>) -> Option<Trouble> {
+    if facts.awaited_ready()? == 0 || facts.quiet_s().is_some_and(|quiet| quiet <= STOPPED_AFTER_S) {
+        return None;
     }
+    if are_due_times_null(facts) {
+        return Some(Trouble::NotApplicable("the waiting jobs have no due time".to_owned()));
+    }
+    facts.sample.vitals.oldest_ready.trouble().cloned()
+}
 
-    fn are_due_times_null(self) -> bool {
-        self.sample.ways.is_hand_written
-            && self.sample.counts.ready.exact_value().is_some_and(|jobs| *jobs > 0)
-            && self.sample.vitals.oldest_ready.current() == Some(&None)
-    }
+fn are_due_times_null(facts: Facts<'_>) -> bool {
+    facts.sample.ways.is_hand_written
+        && facts.sample.counts.ready.exact_value().is_some_and(|jobs| *jobs > 0)
+        && facts.sample.vitals.oldest_ready.current() == Some(&None)
 }
 
 fn assumptions(sample: &Sample) -> Option<String> {
@@ -166,7 +166,7 @@ fn assumptions(sample: &Sample) -> Option<String> {
 }
 
 fn remarks(facts: Facts<'_>) -> Vec<String> {
-    let mut remarks = Vec::from_iter(facts.about_deaths());
+    let mut remarks = Vec::from_iter(about_deaths(facts));
     let schedules = facts.schedules();
     let mut failed = schedules.iter().filter(|of| of.has_failed());
     if let Some(first) = failed.next() {
@@ -207,8 +207,8 @@ fn starts(facts: Facts<'_>) -> Answer {
     if facts.awaited_ready() == Some(0) {
         return Answer::Idle;
     }
-    if !sample.vitals.oldest_ready.is_current() || facts.are_due_times_null() {
-        if let Some(why) = facts.why_wait_is_unknown() {
+    if !sample.vitals.oldest_ready.is_current() || are_due_times_null(facts) {
+        if let Some(why) = why_wait_is_unknown(facts) {
             return Answer::NotGot { what: OLDEST, why: why.to_string() };
         }
         return Answer::NotRecorded("how long jobs wait");
@@ -266,7 +266,7 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let attempts = sample.activity.attempts.current();
     let seen = sample.activity.seen_ends;
-    let is_reported = facts.are_ends_reported();
+    let is_reported = are_ends_reported(facts);
     if let Some(why) = sample.activity.why_attempts_missed()
         && !is_reported
         && !is_empty(sample)
@@ -279,7 +279,7 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     if let Verdict::Unknown(why) = &verdicts.of(&no_success::FINDING).verdict {
         return Answer::NotGot { what: "successes", why: why.clone() };
     }
-    if facts.awaits_successes() || seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
+    if awaits_successes(facts) || seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
         return Answer::TooEarly("too early to tell whether jobs succeed");
     }
     let recorded = attempts.map(|attempts| attempts.all.last_minute).unwrap_or_default();

@@ -40,6 +40,7 @@ use crate::diagnosis::harm::Harms;
 use crate::diagnosis::leases::counts::{StuckLeases, stuck_leases};
 use crate::diagnosis::records::record::Records;
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope};
+use crate::diagnosis::state::jobs::deaths::about_deaths;
 use crate::diagnosis::state::jobs::schedules::Schedule;
 
 /// All that pgwake concludes about one queue.
@@ -92,7 +93,7 @@ impl Assessment {
         let problems = log.rows(grounds, &ranked);
         // A second number of failed jobs would seem to contradict that of their row.
         if problems.iter().any(|row| row.summary.failed_jobs > 0) {
-            let deaths = facts.about_deaths();
+            let deaths = about_deaths(facts);
             headline.notes.retain(|note| Some(note) != deaths.as_ref());
         }
         Self {

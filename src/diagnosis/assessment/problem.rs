@@ -10,6 +10,7 @@ use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::ignored::without_ignored;
 use crate::diagnosis::views::shown_facts::first_facts;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -146,7 +147,7 @@ pub(super) fn current(grounds: Grounds<'_>, ranked: &[(&'static Finding, Judged)
     let mut rows: Vec<Problem> = Vec::new();
     for (finding, judged) in ranked {
         let rows_of = |facts: Facts<'_>| of_finding(Grounds { facts, ..grounds }, finding, judged.clone());
-        for problem in grounds.facts.without_ignored(finding.name, rows_of) {
+        for problem in without_ignored(grounds.facts, finding.name, rows_of) {
             match rows.iter_mut().find(|row| row.explains(&problem)) {
                 Some(cause) => cause.fold(problem),
                 None => rows.push(problem),

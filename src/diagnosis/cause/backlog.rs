@@ -10,6 +10,8 @@ use super::answer::{Blame, FLOOD_JOBS, Growth};
 use super::line::Line;
 use super::slower;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::forecast::is_backlog_shrinking;
+use crate::diagnosis::state::jobs::type_flow::{outflow, types_that_ran};
 use crate::model::constants::{
     GROWTH_JOBS, GROWTH_SHARE, LINGERS_S, MOVES_WITHIN_S, SKIPPED_TYPE, SMALLEST_BACKLOG, WAITS_S,
 };
@@ -38,7 +40,7 @@ pub(super) fn growth(line: &Line<'_>) -> Option<Growth> {
         Some(_) => {
             now.jobs < last.jobs && (!is_only_backlog || facts.trend.ready_growth < Some(GROWTH_JOBS))
         }
-        None => facts.is_backlog_shrinking(),
+        None => is_backlog_shrinking(facts),
     };
     if !shrinks {
         return Some(now);
@@ -66,7 +68,7 @@ pub(in crate::diagnosis) fn does_table_grow(facts: Facts<'_>) -> Result<bool, &'
         return Err("more jobs may get done than were seen");
     }
     let InAndOut { arrived, done } = rates_of_table(facts).ok_or("the rates aren't known")?;
-    let ended = facts.outflow().unwrap_or(done);
+    let ended = outflow(facts).unwrap_or(done);
     let moves = done > 0.0
         && facts.quiet_s().map_or(s.flow.done.current() != Some(&0.0), |quiet| quiet < MOVES_WITHIN_S);
     // The inflow includes the jobs that arrive in a pause, so the ready ones must be seen to grow.
@@ -121,7 +123,7 @@ pub(super) fn only_waiting_type(line: &Line<'_>) -> Option<String> {
     let mut others = line.types.iter().filter(|of| of.job_type != latest.job_type);
     // Among a few jobs, the order of the types is chance.
     let is_overtaken = others.clone().any(|of| of.jobs >= SMALLEST_BACKLOG)
-        || latest.jobs >= SMALLEST_BACKLOG && facts.types_that_ran().filter(is_other).any(gets_done);
+        || latest.jobs >= SMALLEST_BACKLOG && types_that_ran(facts).filter(is_other).any(gets_done);
     let waits_alone = is_overtaken && others.all(hardly_waits);
     waits_alone.then(|| latest.job_type.clone())
 }

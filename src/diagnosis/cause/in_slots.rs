@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use super::answer::{Blame, InSlots};
 use super::line::Line;
 use super::{backlog, slower};
+use crate::diagnosis::state::jobs::type_flow::has_started_within;
 use crate::model::constants::{JUST_NOW_S, LINGERS_S, SLOWER, WAITS_S, WORKED_OFF_WITHIN_S};
 use crate::model::{Lease, TypeCount};
 
@@ -123,7 +124,7 @@ fn do_newer_jobs_start(line: &Line<'_>, waited_s: f64, live: &[&Lease]) -> bool 
     let Some(queue) = line.name() else { return true };
     facts.types_of_queue(queue).into_iter().any(|name| {
         let waits = |of: &&TypeCount| of.job_type == name && of.edge > Some(waited_s / 2.0);
-        facts.has_started_within(name, waited_s - WAITS_S) && !line.types.iter().any(waits)
+        has_started_within(facts, name, waited_s - WAITS_S) && !line.types.iter().any(waits)
     })
 }
 

@@ -33,6 +33,7 @@ use self::passed_over::PassedOver;
 use crate::diagnosis::harm::Ruling;
 use crate::diagnosis::records::record::{Wait, WorkRecord};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::workers::presence::why_probably_no_worker;
 
 /// The verdict has no room for more, and a table may have hundreds of named queues.
 const MOST_QUEUES: usize = 3;
@@ -84,7 +85,7 @@ fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
     if facts.retaken_job().is_some_and(|job| line.has_type(&job.job_type)) {
         return Blame::Job;
     }
-    if facts.about_missing_workers().is_some() || facts.why_probably_no_worker().is_some() {
+    if facts.about_missing_workers().is_some() || why_probably_no_worker(facts).is_some() {
         return Blame::Workers;
     }
     if let Some(found) = in_slots::find(line) {

@@ -8,6 +8,11 @@
 
 use super::line::Line;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::failures::keeps_failing_in_line;
+use crate::diagnosis::state::jobs::row_locks::is_in_time;
+use crate::diagnosis::state::jobs::type_flow::{
+    has_started_within, probably_moves, recorded_types, seen_types, types_that_ran,
+};
 use crate::model::TypeCount;
 use crate::model::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE, WAITS_S};
 
@@ -48,9 +53,9 @@ pub(super) fn does_queue_stand(line: &Line<'_>, passed_over: Option<&PassedOver>
         return true;
     }
     // A quiet queue works if its last job started while these waited, and none waits there now.
-    let has_started = |job_type: &str| facts.has_started_within(job_type, waited_s - WAITS_S);
+    let has_started = |job_type: &str| has_started_within(facts, job_type, waited_s - WAITS_S);
     others.all(|other| other.oldest_due_s <= Some(facts.shortest_patience(None)))
-        && facts.types_that_ran().any(|job_type| !line.has_type(job_type) && has_started(job_type))
+        && types_that_ran(facts).any(|job_type| !line.has_type(job_type) && has_started(job_type))
 }
 
 /// Whether the type's oldest job is still there, is no leftover, and isn't taken and failed again and again.
@@ -60,7 +65,7 @@ pub(in crate::diagnosis) fn waits_for_worker(facts: Facts<'_>, of: &TypeCount) -
     let first = facts.sample.vitals.oldest_ready.current();
     first.is_none_or(|first| first.is_some_and(|age| age + SAME_AGE_S >= oldest(of) + since_s))
         && (facts.leftover_jobs().is_empty() || oldest(of) <= facts.oldest() + SAME_AGE_S)
-        && !facts.keeps_failing_in_line(of)
+        && !keeps_failing_in_line(facts, of)
 }
 
 fn oldest(of: &TypeCount) -> f64 {
@@ -103,7 +108,7 @@ pub(in crate::diagnosis) fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Op
     let next = facts.ready_types().filter(gets_done).map(oldest).fold(0.0, f64::max);
     // The last runs of workers that have gone end, too. But then no type is left to get done.
     let stands = |name: &str| facts.ready_types().any(|other| other.job_type == name && !gets_done(&other));
-    let mut known = facts.types_that_ran().peekable();
+    let mut known = types_that_ran(facts).peekable();
     let do_all_stand = known.peek().is_some() && facts.ready_types().count() > 1 && known.all(stands);
     if waited <= patience || has_run || do_all_stand || next * SKIPPED_TYPE >= waited {
         return None;
@@ -116,14 +121,13 @@ pub(in crate::diagnosis) fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Op
     if are_done && facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken) {
         return Some("newer jobs get done".to_owned());
     }
-    facts.probably_moves().then(|| "newer jobs probably get done".to_owned())
+    probably_moves(facts).then(|| "newer jobs probably get done".to_owned())
 }
 
 fn has_other_type_run(facts: Facts<'_>, job_type: &str, within_s: f64) -> bool {
     let has_run = |name: &str| facts.flow_of(name).ran_ago_s.is_some_and(|ago_s| ago_s < within_s);
     let mut held = facts.sample.shown_leases().current().into_iter().flatten();
-    facts
-        .types_that_ran()
+    types_that_ran(facts)
         .chain(facts.ready_types().map(|of| of.job_type.as_str()))
         .any(|name| name != job_type && has_run(name))
         || held.any(|lease| lease.job_type != job_type)
@@ -168,9 +172,9 @@ pub(in crate::diagnosis) fn standing_queue<'n>(
     seconds: f64,
 ) -> Option<&'n str> {
     let (queue, _) = job_type.split_once('/')?;
-    let recorded = facts.recorded_types().iter().map(|of| of.job_type.as_str());
+    let recorded = recorded_types(facts).iter().map(|of| of.job_type.as_str());
     let mut does_other_work = false;
-    for name in recorded.chain(facts.seen_types().iter().map(|of| of.job_type.as_str())) {
+    for name in recorded.chain(seen_types(facts).iter().map(|of| of.job_type.as_str())) {
         if facts.flow_of(name).ran_ago_s.is_none_or(|ago_s| ago_s > seconds / 2.0) {
             continue;
         }
@@ -192,16 +196,16 @@ pub(in crate::diagnosis) fn is_passed_over_alone(facts: Facts<'_>, of: &TypeCoun
     }
     let waited_s = facts.wait_of(of) - WAITS_S;
     facts.records().table.last_success_s.is_some_and(|ago_s| ago_s < waited_s)
-        && !facts.has_started_within(&of.job_type, waited_s)
-        && facts.types_that_ran().any(|other| is_other(other) && facts.has_started_within(other, waited_s))
+        && !has_started_within(facts, &of.job_type, waited_s)
+        && types_that_ran(facts).any(|other| is_other(other) && has_started_within(facts, other, waited_s))
 }
 
 /// The jobs that were seen to leave may all be of this type: in a large backlog, or where no other type is on record.
 fn may_all_work_be_of(facts: Facts<'_>, job_type: &str) -> bool {
     let has_successes = facts.sample.activity.attempts.value().is_some_and(|all| all.has_successes);
-    (facts.sample.survey.is_some() || has_successes && !facts.recorded_types().is_empty())
-        && facts.recorded_types().iter().all(|of| of.job_type == job_type)
-        && facts.seen_types().iter().all(|of| of.job_type == job_type)
+    (facts.sample.survey.is_some() || has_successes && !recorded_types(facts).is_empty())
+        && recorded_types(facts).iter().all(|of| of.job_type == job_type)
+        && seen_types(facts).iter().all(|of| of.job_type == job_type)
 }
 
 /// Whether a job of this type has a row lock that's young enough to be a worker's.
@@ -209,6 +213,6 @@ fn runs_under_lock(facts: Facts<'_>, job_type: &str) -> bool {
     facts.sample.row_lockers().any(|locker| {
         let mut jobs = locker.held.iter().flat_map(|held| &held.jobs);
         jobs.any(|job| job.job_type == job_type)
-            && (locker.is_own_job() || locker.seconds.is_none() || facts.is_in_time(locker))
+            && (locker.is_own_job() || locker.seconds.is_none() || is_in_time(facts, locker))
     })
 }

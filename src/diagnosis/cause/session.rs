@@ -6,6 +6,7 @@
 //! Example: a relay locked its batch of two messages 90 s ago, and 300 others wait. It's named now, and pages after five minutes.
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::row_locks::may_be_lease;
 use crate::model::RowLocker;
 
 pub(in crate::diagnosis) fn hung_relay(facts: Facts<'_>) -> Option<&RowLocker> {
@@ -14,7 +15,7 @@ pub(in crate::diagnosis) fn hung_relay(facts: Facts<'_>) -> Option<&RowLocker> {
         return None;
     }
     let holds_jobs =
-        |locker: &&RowLocker| locker.rows > 0 && facts.may_be_lease(locker) && !locker.is_own_job();
+        |locker: &&RowLocker| locker.rows > 0 && may_be_lease(facts, locker) && !locker.is_own_job();
     let held_s = |locker: &RowLocker| locker.seconds.unwrap_or(0.0);
     let oldest =
         facts.sample.row_lockers().filter(holds_jobs).max_by(|a, b| held_s(a).total_cmp(&held_s(b)))?;

@@ -6,6 +6,7 @@
 
 use super::line::Line;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::type_flow::{seen_slowdown, seen_types};
 use crate::model::constants::{SLOWER, STOPPED_AFTER_S};
 use crate::model::{Slowed, TypeRecord};
 
@@ -17,7 +18,7 @@ pub(super) struct SlowerType<'a> {
 /// How long most runs of a type take, outside an incident.
 pub(super) fn typical_run_s(facts: Facts<'_>, job_type: &str) -> Option<f64> {
     let recorded_s = facts.record_of(job_type).and_then(|record| record.usual_run_s);
-    recorded_s.or_else(|| Some(facts.seen_slowdown(job_type)?.usual_s))
+    recorded_s.or_else(|| Some(seen_slowdown(facts, job_type)?.usual_s))
 }
 
 pub(super) fn find<'a>(line: &Line<'a>) -> Option<SlowerType<'a>> {
@@ -44,8 +45,8 @@ pub(super) fn find<'a>(line: &Line<'a>) -> Option<SlowerType<'a>> {
         return Some(SlowerType { job_type: &record.job_type, slowed });
     }
     let mut slowest: Option<SlowerType<'_>> = None;
-    for seen in facts.seen_types().iter().filter(|seen| seen.slowed.is_some()) {
-        if let Some(slowed) = facts.seen_slowdown(&seen.job_type)
+    for seen in seen_types(facts).iter().filter(|seen| seen.slowed.is_some()) {
+        if let Some(slowed) = seen_slowdown(facts, &seen.job_type)
             && slowest.as_ref().is_none_or(|it| slowed.run_s > it.slowed.run_s)
             && line.has_type(&seen.job_type)
         {

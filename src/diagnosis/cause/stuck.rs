@@ -6,6 +6,7 @@
 use super::answer::Cause;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::standstill::unusual_pause;
 use crate::model::Lease;
 use crate::model::constants::MANY_STUCK;
 
@@ -33,7 +34,7 @@ pub(in crate::diagnosis) fn is_held_up_by(
 ) -> bool {
     let are_many = long.len() >= MANY_STUCK;
     let is_nothing_else_owed = are_many && facts.harms().has(Harm::Stopped) && !facts.is_any_late();
-    let is_worker_there = facts.has_active_worker() || facts.unusual_pause(facts.oldest_free()).is_none();
+    let is_worker_there = facts.has_active_worker() || unusual_pause(facts, facts.oldest_free()).is_none();
     let fill_all_places =
         facts.is_any_late() && is_worker_there && are_all_of_latest_type(facts, worst, long);
     is_nothing_else_owed || fill_all_places || hold_what_others_need(facts, long)

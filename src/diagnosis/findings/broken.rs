@@ -2,6 +2,7 @@
 
 use super::{Facts, Judged, Verdict, failing, finding};
 use crate::diagnosis::harm::{Harm, Weight};
+use crate::diagnosis::state::jobs::failures::why_failures_are_unseen;
 
 finding! {
     name: "broken",
@@ -29,8 +30,6 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(worst) if worst.weight == Weight::NearlyBroken => {
             Judged { verdict: Verdict::Near, ..Judged::good("nearly") }
         }
-        _ => {
-            facts.why_failures_are_unseen().map_or_else(|| Judged::good("no"), |why| Judged::lacking(&why))
-        }
+        _ => why_failures_are_unseen(facts).map_or_else(|| Judged::good("no"), |why| Judged::lacking(&why)),
     }
 }

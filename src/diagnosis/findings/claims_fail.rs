@@ -1,6 +1,7 @@
 //! Too few claims get jobs, mostly because the server refuses them.
 
 use super::{Facts, Judged, figures, finding};
+use crate::diagnosis::rule::culprit::worst_worker;
 use crate::text::percent;
 
 finding! {
@@ -32,7 +33,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let (Some(success), Some(errors)) = (success, errors) else { return Judged::good("no claims") };
     let is_refused = *success < facts.limits.claim_success && errors * 2.0 > 1.0 - success;
     let is_waiting = facts.sample.counts.ready.current().is_some_and(|ready| *ready > 0);
-    let culprit = facts.worst_worker(|worker| Some(worker.counters.claims_error as f64));
+    let culprit = worst_worker(facts, |worker| Some(worker.counters.claims_error as f64));
     Judged::bad_if(is_refused && is_waiting, percent(*errors)).blaming(culprit).because(format!(
         "the server refuses {} of the claims: the worker's log has the error · {}",
         percent(*errors),

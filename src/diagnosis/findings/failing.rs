@@ -6,9 +6,11 @@ use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::rule::culprit::fits_pattern;
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::finding::StartOf;
-use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::remedy::{Remedy, can_pause};
 use crate::diagnosis::rule::summary::Summary;
-use crate::diagnosis::state::jobs::failures::Failures;
+use crate::diagnosis::state::jobs::failures::{
+    Failures, keeps_failing_in_line, most_failing_type, usual_error, why_failures_are_unseen,
+};
 use crate::model::JobState;
 use crate::model::constants::STOPPED_AFTER_S;
 
@@ -40,8 +42,7 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     let found = facts.failures();
     let Some(worst) = found.first() else {
-        return facts
-            .why_failures_are_unseen()
+        return why_failures_are_unseen(facts)
             .map_or_else(|| Judged::good("no"), |why| Judged::lacking(&why));
     };
     if worst.weight == Weight::NearlyFailing {
@@ -95,7 +96,7 @@ fn are_late_jobs_failing(facts: Facts<'_>) -> bool {
         .ready_types()
         .filter(|of| facts.wait_of(of) > facts.wait_limit(Some(&of.job_type)))
         .peekable();
-    late.peek().is_some() && late.all(|of| facts.keeps_failing_in_line(of))
+    late.peek().is_some() && late.all(|of| keeps_failing_in_line(facts, of))
 }
 
 fn describe(facts: Facts<'_>, of: &Failures<'_>, error: Option<&String>) -> String {
@@ -115,10 +116,10 @@ fn describe(facts: Facts<'_>, of: &Failures<'_>, error: Option<&String>) -> Stri
 }
 
 pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {
-    let error = facts.usual_error(of.job_type);
+    let error = usual_error(facts, of.job_type);
     let detail = describe(facts, of, error.as_ref());
     Judged::bad(of.job_type.filter(|name| !name.is_empty()).unwrap_or("all types"))
-        .blaming(of.job_type.or(facts.most_failing_type()).map(|name| Culprit::Type(name.to_owned())))
+        .blaming(of.job_type.or(most_failing_type(facts)).map(|name| Culprit::Type(name.to_owned())))
         .blaming([Culprit::Failures { job_type: of.job_type.map(str::to_owned), error }])
         .because(detail)
 }
@@ -130,7 +131,7 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
         let mut row = Summary {
             subject: of.job_type.unwrap_or_default().to_owned(),
             evidence: judged.detail,
-            error: facts.usual_error(of.job_type),
+            error: usual_error(facts, of.job_type),
             culprits: judged.culprits,
             is_harmless: of.weight < Weight::Broken,
             ..plain.clone()
@@ -153,7 +154,7 @@ fn would_pause_help(facts: Facts<'_>, of: &Failures<'_>) -> bool {
     let Some(job_type) = of.job_type else { return false };
     of.does_none_succeed
         && of.weight >= Weight::Failing
-        && facts.can_pause()
+        && can_pause(facts)
         && !facts.pauses().iter().any(|pause| pause.covers(job_type))
         && !shares_pause_with_healthy_type(facts, job_type)
 }
@@ -184,5 +185,5 @@ pub(in crate::diagnosis) fn of_type(
     let of = found.find(|of| of.weight >= Weight::Suspicious)?;
     let is_shown =
         |usual: &String| shown.is_some_and(|shown| shown.contains(usual) || fits_pattern(shown, usual));
-    Some(describe(facts, &of, facts.usual_error(of.job_type).filter(|usual| !is_shown(usual)).as_ref()))
+    Some(describe(facts, &of, usual_error(facts, of.job_type).filter(|usual| !is_shown(usual)).as_ref()))
 }

@@ -3,6 +3,7 @@
 use super::{Facts, Judged, finding};
 use crate::diagnosis::cause::backlog::does_table_grow;
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::state::jobs::forecast::empty_in_s;
 use crate::diagnosis::words::backlog::with_backlog;
 use crate::model::constants::LARGE_BACKLOG;
 use crate::text::rate;
@@ -53,7 +54,7 @@ fn has_long_backlog(facts: Facts<'_>) -> bool {
     let mut seconds = jobs as f64 / done;
     // Many jobs that each wait only a moment are no backlog, however slowly their number falls.
     if facts.oldest() > facts.shortest_patience(None) {
-        seconds = seconds.max(facts.empty_in_s().unwrap_or(0.0));
+        seconds = seconds.max(empty_in_s(facts).unwrap_or(0.0));
     }
     let main_type = facts.ready_types().find(|of| of.jobs * 2 > jobs && !of.job_type.is_empty());
     let limit_s = facts.wait_limit(main_type.map(|of| of.job_type.as_str()));

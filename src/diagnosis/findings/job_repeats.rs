@@ -4,7 +4,7 @@ use super::{Culprit, Facts, Judged, Verdict, finding};
 use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::leases::{lost_runs, second_run};
-use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::remedy::{Remedy, can_give_up_running};
 use crate::diagnosis::rule::summary::Summary;
 use crate::model::{JobMatch, Repeater};
 use crate::text::{count, counted};
@@ -41,7 +41,7 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     let abandoned = abandoned_jobs(facts).map(|stuck| stuck.ids).unwrap_or_default();
     let without_holder = ids.iter().find(|id| abandoned.contains(id));
     row.running_job = without_holder.or(ids.first()).cloned();
-    if without_holder.is_none() || !facts.can_give_up_running() {
+    if without_holder.is_none() || !can_give_up_running(facts) {
         return vec![row.without(Remedy::GiveUp)];
     }
     vec![row]

@@ -4,6 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows::{abandoned_jobs, collect};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::state::limits::too_long_after;
 use crate::model::constants::{HANDOVER_S, VERY_LATE};
 use crate::model::{Blocked, JobMatch, JobState, Obstacle, Quality, WorkerState};
 use crate::text::age;
@@ -137,7 +138,7 @@ fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
     let lease = facts.leases().iter().find(|lease| Some(&lease.id) == by.job.as_ref());
     // A job that keeps others waiting is compared even with a single earlier run.
     let limit_s =
-        lease.and_then(|it| facts.too_long_after(&it.job_type, facts.flow_of(&it.job_type).longest_run_s));
+        lease.and_then(|it| too_long_after(facts, &it.job_type, facts.flow_of(&it.job_type).longest_run_s));
     let held_s = by.held_s.unwrap_or(group.waited_s);
     group.waited_s >= HANDOVER_S && held_s > limit_s.unwrap_or_else(|| unknown_after(facts))
 }

@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::stuck;
+use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::words::with_job;
@@ -51,7 +52,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let is_cause =
         stuck::is_owed_for(facts, facts.causes().first(), &Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
-        let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), facts.about_rescue());
+        let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), about_rescue(facts));
         let judged = with_job(Judged::bad(figure).because(detail).about_leases(facts), earliest);
         return super::as_cause_if(is_cause, judged);
     }

@@ -9,6 +9,7 @@ use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::state::workers::records::is_served;
 use crate::model::constants::FORGOTTEN_AFTER;
 use crate::model::{JobMatch, JobState, Quality, TypeCount};
 use crate::text::{age, counted};
@@ -127,7 +128,7 @@ fn why_unserved(facts: Facts<'_>) -> Option<String> {
 fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
     for of in types_left_behind(facts) {
         let Some(queue) = standing_queue(facts, &of.job_type, facts.wait_of(of)) else { continue };
-        let is_served = facts.is_served(&of.job_type)
+        let is_served = is_served(facts, &of.job_type)
             || facts.leases().iter().any(|lease| lease.named_queue.as_deref() == Some(queue));
         if !is_served {
             return Some(format!("probably no worker serves the queue {queue}"));

@@ -5,6 +5,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::jobs::schedules::Timing;
+use crate::diagnosis::state::jobs::silence::{expects_successes, silences};
 use crate::model::{JobMatch, JobState, Recurring, RunResult};
 use crate::text::{age, counted};
 
@@ -30,7 +31,7 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let by_limits = facts.expects_successes().then(|| judge_expectations(facts));
+    let by_limits = expects_successes(facts).then(|| judge_expectations(facts));
     if let Some(judged) = by_limits.clone().filter(|judged| judged.verdict == Verdict::Bad) {
         return judged;
     }
@@ -106,7 +107,7 @@ fn rows(_: Facts<'_>, row: Summary) -> Vec<Summary> {
 }
 
 fn judge_expectations(facts: Facts<'_>) -> Judged {
-    let silences = facts.silences();
+    let silences = silences(facts);
     let mut proven = silences.iter().filter_map(|of| Some((of, of.seconds?)));
     let Some((first, seconds)) = proven.next() else {
         let Some(open) = silences.first() else { return Judged::good("no") };
@@ -129,7 +130,7 @@ fn judge_expectations(facts: Facts<'_>) -> Judged {
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    let Some(first) = clues.facts.silences().into_iter().find(|of| of.seconds.is_some()) else {
+    let Some(first) = silences(clues.facts).into_iter().find(|of| of.seconds.is_some()) else {
         let job = missed(clues.facts).into_iter().next()?;
         return Some(Since {
             at: job.next_run?.min(clues.facts.sample.taken_at),

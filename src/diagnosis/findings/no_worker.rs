@@ -6,7 +6,7 @@ use super::{
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
-use crate::diagnosis::state::workers::presence::Presence;
+use crate::diagnosis::state::workers::presence::{Presence, has_fresh_crash, presence, unattended};
 use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::model::{JobMatch, JobState, RosterEntry, Trouble};
 use crate::text::{count, counted};
@@ -38,7 +38,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let mut case = case_of_all_waiting(facts);
     case.never_had_worker = !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker);
-    let has_crashed = abandoned_jobs(facts).is_some() || facts.has_fresh_crash();
+    let has_crashed = abandoned_jobs(facts).is_some() || has_fresh_crash(facts);
     case.is_young &= !has_crashed;
     Judged { case, ..judged }
 }
@@ -52,7 +52,7 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
     {
         return None;
     }
-    let Presence::Gone { last, why } = facts.presence() else { return None };
+    let Presence::Gone { last, why } = presence(facts) else { return None };
     let mut case = case_of_all_waiting(facts);
     case.is_young &= overdue.is_pending();
     let judged = Judged { case, ..Judged::bad(overdue.figure.clone()) }
@@ -64,7 +64,7 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
 fn find_absence(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let c = &s.counts;
-    let Some(due) = facts.unattended() else {
+    let Some(due) = unattended(facts) else {
         return Judged::unread(if c.ready.is_current() { &c.expired } else { &c.ready });
     };
     if due == 0 {
@@ -90,7 +90,7 @@ fn find_absence(facts: Facts<'_>) -> Judged {
     if !facts.leases().is_empty() {
         what = format!("{START_WORKERS} · {what}");
     }
-    match facts.presence() {
+    match presence(facts) {
         Presence::Alive(workers) => Judged::good(format!("{} alive", count(workers as u64))),
         Presence::Unrecorded => Judged::good("none reports, but jobs are worked on"),
         Presence::Unseen => Judged::good(figure),

@@ -4,7 +4,8 @@ use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::state::jobs::standstill::Standstill;
+use crate::diagnosis::state::jobs::standstill::{Standstill, unusual_pause};
+use crate::diagnosis::state::limits::{is_expected_run, shortest_long_run};
 use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::diagnosis::words;
 use crate::model::Lease;
@@ -43,9 +44,9 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     let leases = facts.leases();
     let is_done_seen = s.flow.done.current().is_some_and(|done| *done > 0.0);
     let pile = piles_up(facts);
-    let is_expected = pile.is_none() && leases.iter().any(|lease| facts.is_expected_run(lease));
-    let still = pile.or_else(|| facts.unusual_pause(facts.oldest_free()));
-    let Some(still) = still.filter(|still| still.seconds >= facts.shortest_long_run()) else {
+    let is_expected = pile.is_none() && leases.iter().any(|lease| is_expected_run(facts, lease));
+    let still = pile.or_else(|| unusual_pause(facts, facts.oldest_free()));
+    let Some(still) = still.filter(|still| still.seconds >= shortest_long_run(facts)) else {
         return Judged::good(figure);
     };
     // A job under a row lock of pgwake's worker ends at its time limit.
@@ -83,7 +84,7 @@ fn piles_up(facts: Facts<'_>) -> Option<Standstill> {
     let mut starts: Vec<_> = facts
         .leases()
         .iter()
-        .filter(|lease| !facts.is_expected_run(lease))
+        .filter(|lease| !is_expected_run(facts, lease))
         .filter_map(Lease::known_start)
         .collect();
     starts.retain(|start| *start > since);

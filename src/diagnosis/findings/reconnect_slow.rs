@@ -1,6 +1,7 @@
 //! Workers are slow to recover from a lost connection.
 
 use super::{Facts, Judged, figures, finding};
+use crate::diagnosis::rule::culprit::worst_worker;
 use crate::text::age;
 
 finding! {
@@ -27,5 +28,5 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     Judged::above(&facts.sample.vitals.recovery_p95, facts.limits.recovery_p95_s, age)
-        .blaming(facts.worst_worker(|worker| worker.recovery.p95))
+        .blaming(worst_worker(facts, |worker| worker.recovery.p95))
 }

@@ -5,6 +5,7 @@ use crate::diagnosis::cause::session::hung_relay;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{Summary, offer_to_end};
+use crate::diagnosis::state::jobs::row_locks::{is_in_time, may_be_lease};
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::{ago, counted};
 
@@ -123,8 +124,8 @@ fn main_locker<'a>(facts: Facts<'a>, rows: &'a LockedRows) -> Option<&'a RowLock
 
 /// Whether it has held a job for longer than a run may take. pgwake's worker keeps its own time limit.
 fn has_overrun(facts: Facts<'_>, locker: &RowLocker) -> bool {
-    let is_lease = facts.may_be_lease(locker) && locker.rows > 0;
-    is_lease && locker.seconds.is_some() && !locker.is_own_job() && !facts.is_in_time(locker)
+    let is_lease = may_be_lease(facts, locker) && locker.rows > 0;
+    is_lease && locker.seconds.is_some() && !locker.is_own_job() && !is_in_time(facts, locker)
 }
 
 /// A role that can't see the age of a lock can't tell it from a claim, until a job has waited for it.
@@ -139,7 +140,7 @@ fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
     let others_end = facts.quiet_s().is_some_and(|quiet| quiet <= facts.shortest_patience(None));
     let is_none_late = facts.rows_at_work() > 0 && !facts.is_any_late();
     locker.is_own_job()
-        || facts.is_in_time(locker) && (others_end || is_none_late || facts.retaken_job().is_some())
+        || is_in_time(facts, locker) && (others_end || is_none_late || facts.retaken_job().is_some())
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -2,8 +2,9 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
-use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::remedy::{Remedy, can_run_overdue};
 use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::state::workers::records::{about_mover, mover_status};
 use crate::model::{JobMatch, JobState};
 use crate::text::{age, counted};
 
@@ -38,9 +39,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let jobs = format!("{}{}", if overdue.more { "≥" } else { "" }, counted(overdue.jobs, "job"));
     let late = age(overdue.longest_s);
     let judged = Judged::bad(format!("{jobs}, {late}"))
-        .blaming(facts.mover().map(|w| Culprit::Worker(w.name)))
+        .blaming(mover_status(facts).map(|w| Culprit::Worker(w.name)))
         .about(overdue_jobs(facts))
-        .because(format!("{} · {jobs} up to {late} late", facts.about_mover()))
+        .because(format!("{} · {jobs} up to {late} late", about_mover(facts)))
         .pending_until(overdue.longest_s > facts.wait_limit(None));
     let does_harm = facts.harms().has(Harm::Stopped) || facts.harms().has(Harm::VeryLate);
     super::as_cause_if(!facts.is_any_late() && does_harm, judged)
@@ -48,7 +49,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 /// In some libraries, "run now" only sets the time, and the job waits for the same process as before.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
-    vec![if facts.can_run_overdue() { row } else { row.without(Remedy::RunNow) }]
+    vec![if can_run_overdue(facts) { row } else { row.without(Remedy::RunNow) }]
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -3,6 +3,8 @@
 use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
+use crate::diagnosis::state::jobs::type_flow::probably_moves;
+use crate::diagnosis::state::workers::records::about_workers;
 use crate::diagnosis::words;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{JobMatch, JobState, Quality};
@@ -67,10 +69,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         );
     }
     // A hint doesn't end the harm, but the words mustn't contradict it.
-    let title = facts.probably_moves().then_some("no job is seen to succeed");
+    let title = probably_moves(facts).then_some("no job is seen to succeed");
     let judged = Judged { title, ..Judged::bad(time.clone()) }
         .about(JobMatch::in_state(JobState::Ready))
-        .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
+        .because(format!("no sign of work for {time} · {owed} · {}", about_workers(facts),))
         .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)));
     words::with_cause(facts, judged)
 }

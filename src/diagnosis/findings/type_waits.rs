@@ -7,6 +7,9 @@ use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::finding::StopsClaims;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::state::wake_ups::missing_link::about_unheard_wake_ups;
+use crate::diagnosis::state::workers::records::{is_served, why_probably_unserved};
+use crate::diagnosis::state::workers::signs_of_life::has_claim_in;
 use crate::diagnosis::words;
 use crate::model::{JobMatch, JobState};
 use crate::text::age;
@@ -55,7 +58,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 /// No type gets done, and the workers don't say what they serve.
 fn judge_standstill(facts: Facts<'_>) -> Judged {
-    let Some(why) = facts.why_probably_unserved() else { return Judged::good("none") };
+    let Some(why) = why_probably_unserved(facts) else { return Judged::good("none") };
     let mut causes = FINDINGS.iter().filter(|finding| finding.stops_claims == StopsClaims::Cause);
     if causes.any(|cause| cause.judge(facts).verdict == Verdict::Bad) {
         return Judged::good("none");
@@ -70,10 +73,10 @@ fn judge_standstill(facts: Facts<'_>) -> Judged {
         [first, second] => format!("{first} and {second}"),
         [first, others @ ..] => format!("{first} and {} more", others.len()),
     };
-    let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
+    let unheard = about_unheard_wake_ups(facts).map_or_else(String::new, |text| format!(" · {text}"));
     let mut title = "probably no worker serves these jobs";
     // The server doesn't show whether a session's last statement has failed.
-    if facts.standstill().is_some_and(|still| facts.has_claim_in(still)) {
+    if facts.standstill().is_some_and(|still| has_claim_in(facts, still)) {
         title = "probably no worker serves these jobs, or its claims fail";
     }
     Judged { title: Some(title), ..Judged::bad(what.clone()) }
@@ -88,7 +91,7 @@ fn judge_standstill(facts: Facts<'_>) -> Judged {
 /// One more worker helps only if none is known to serve the type.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
     if let Some(Culprit::Type(name)) = row.culprits.first()
-        && facts.is_served(name)
+        && is_served(facts, name)
     {
         return vec![row.without(Remedy::StartWorker)];
     }

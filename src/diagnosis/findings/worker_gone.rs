@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::stuck;
+use crate::diagnosis::leases::rescue::about_wait_for_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
+use crate::diagnosis::state::workers::records::{why_deaths_are_unseen, why_heartbeats_are_unread};
 use crate::diagnosis::state::workers::words::describe_death;
 
 use crate::diagnosis::rule::remedy::Remedy;
@@ -37,9 +39,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
     let orphans = find_orphans(facts, leases);
     if orphans.is_empty()
-        && let Some(why) = facts.why_deaths_are_unseen()
+        && let Some(why) = why_deaths_are_unseen(facts)
     {
-        return match facts.why_heartbeats_are_unread() {
+        return match why_heartbeats_are_unread(facts) {
             Some(why) => Judged::skipped(why.to_string()),
             None => Judged::lacking(why),
         };
@@ -56,7 +58,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let until = if *death == Death::Unlocked {
         "until another worker takes over".to_owned()
     } else {
-        facts.about_wait_for_rescue(last_end.and_then(|ends| ends.into_iter().max()))
+        about_wait_for_rescue(facts, last_end.and_then(|ends| ends.into_iter().max()))
     };
     let others = match orphans.len() - 1 {
         0 => String::new(),

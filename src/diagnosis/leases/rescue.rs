@@ -14,33 +14,36 @@ impl Facts<'_> {
         let by_own_workers = (!ways.is_foreign || has_own_workers).then_some(Rescuer::Claim);
         ways.rescue.as_ref().map(|rescue| rescue.by).or(by_own_workers)
     }
+}
 
-    /// What becomes of a job whose lease has expired.
-    pub(in crate::diagnosis) fn about_rescue(&self) -> String {
-        let ways = &self.sample.ways;
-        let library = ways.library.as_deref().unwrap_or("the table's workers");
-        match self.rescuer() {
-            Some(Rescuer::Claim) => "the next scan of a worker claims the job".to_owned(),
-            Some(Rescuer::Maintenance) => {
-                let name = ways.rescue.as_ref().and_then(|rescue| rescue.name.as_deref());
-                format!("{} should free it", name.unwrap_or("the library's maintenance"))
-            }
-            Some(Rescuer::Nobody) => format!("{library} doesn't free it, so it needs a release"),
-            None => format!("pgwake doesn't know whether {library} will free it"),
+/// What becomes of a job whose lease has expired.
+pub(in crate::diagnosis) fn about_rescue(facts: Facts<'_>) -> String {
+    let ways = &facts.sample.ways;
+    let library = ways.library.as_deref().unwrap_or("the table's workers");
+    match facts.rescuer() {
+        Some(Rescuer::Claim) => "the next scan of a worker claims the job".to_owned(),
+        Some(Rescuer::Maintenance) => {
+            let name = ways.rescue.as_ref().and_then(|rescue| rescue.name.as_deref());
+            format!("{} should free it", name.unwrap_or("the library's maintenance"))
         }
+        Some(Rescuer::Nobody) => format!("{library} doesn't free it, so it needs a release"),
+        None => format!("pgwake doesn't know whether {library} will free it"),
     }
+}
 
-    /// `until the leases expire in 9m50s`, for jobs whose last lease ends at `expires`.
-    pub(in crate::diagnosis) fn about_wait_for_rescue(&self, expires: Option<DateTime<Utc>>) -> String {
-        let left = expires.map(|at| (at - self.sample.taken_at).as_seconds_f64());
-        match (left, self.rescuer()) {
-            (None, _) => "because the leases never expire".to_owned(),
-            (_, Some(Rescuer::Nobody)) => "until somebody releases them".to_owned(),
-            (Some(left), _) if left > 0.0 => format!("until the leases expire in {}", age(left)),
-            (Some(left), Some(Rescuer::Claim)) => {
-                format!("until a worker takes them over; the leases expired {}", ago(-left))
-            }
-            (Some(left), _) => format!("until they're freed; the leases expired {}", ago(-left)),
+/// `until the leases expire in 9m50s`, for jobs whose last lease ends at `expires`.
+pub(in crate::diagnosis) fn about_wait_for_rescue(
+    facts: Facts<'_>,
+    expires: Option<DateTime<Utc>>,
+) -> String {
+    let left = expires.map(|at| (at - facts.sample.taken_at).as_seconds_f64());
+    match (left, facts.rescuer()) {
+        (None, _) => "because the leases never expire".to_owned(),
+        (_, Some(Rescuer::Nobody)) => "until somebody releases them".to_owned(),
+        (Some(left), _) if left > 0.0 => format!("until the leases expire in {}", age(left)),
+        (Some(left), Some(Rescuer::Claim)) => {
+            format!("until a worker takes them over; the leases expired {}", ago(-left))
         }
+        (Some(left), _) => format!("until they're freed; the leases expired {}", ago(-left)),
     }
 }

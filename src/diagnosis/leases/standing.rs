@@ -18,6 +18,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::type_flow::has_any_past;
+use crate::diagnosis::state::limits::{shortest_long_run, too_long_after, usual_run_on_record};
 use crate::model::constants::{BESIDE_OTHERS_S, MISSED_BEATS, STOPPED_AFTER_S, WITHOUT_PAST_S};
 use crate::model::{Death, Lease, OnFailure, Roster, WorkerEvidence};
 
@@ -94,8 +96,8 @@ impl<'a> LeaseJudge<'a> {
             facts,
             roster: facts.roster(),
             limits: HashMap::new(),
-            has_any_past: facts.has_any_past(),
-            shortest_long_s: facts.shortest_long_run(),
+            has_any_past: has_any_past(facts),
+            shortest_long_s: shortest_long_run(facts),
         }
     }
 
@@ -229,8 +231,8 @@ impl<'a> LeaseJudge<'a> {
             limit.seconds = limit.seconds.max(longest_s * 2.0);
         }
         // The longer record may name a stuck job sooner, but excuses none.
-        if let Some(usual_s) = facts.usual_run_on_record(&lease.job_type)
-            && let Some(seconds) = facts.too_long_after(&lease.job_type, Some(usual_s))
+        if let Some(usual_s) = usual_run_on_record(facts, &lease.job_type)
+            && let Some(seconds) = too_long_after(facts, &lease.job_type, Some(usual_s))
             && seconds < limit.seconds
         {
             let seconds = seconds.max(facts.wait_limit(Some(&lease.job_type))).min(limit.seconds);
@@ -245,6 +247,6 @@ fn limit_of_type(facts: Facts<'_>, job_type: &str) -> Option<RunLimit> {
         return Some(RunLimit { seconds, basis: Basis::Configured });
     }
     let usual_s = facts.usual_run(job_type)?;
-    let seconds = facts.too_long_after(job_type, Some(usual_s))?;
+    let seconds = too_long_after(facts, job_type, Some(usual_s))?;
     Some(RunLimit { seconds, basis: Basis::OwnPast { usual_s } })
 }

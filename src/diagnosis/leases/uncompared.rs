@@ -2,6 +2,7 @@
 
 use super::standing::{LeaseJudge, Standing};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::limits::usual_run_on_record;
 use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
 
@@ -13,7 +14,7 @@ pub(in crate::diagnosis) fn uncompared_runs(facts: Facts<'_>) -> Vec<&Lease> {
         if lease.known_run_s(facts.sample.taken_at) > Some(STOPPED_AFTER_S)
             && matches!(judge.standing(lease), Standing::Normal)
             && judge.uncompared_s(lease).is_some()
-            && facts.usual_run_on_record(&lease.job_type).is_none()
+            && usual_run_on_record(facts, &lease.job_type).is_none()
         {
             leases.push(lease);
         }

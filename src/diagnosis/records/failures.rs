@@ -3,6 +3,7 @@
 use super::record::WorkRecord;
 use super::waits::resumed_s;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::failures::read_ago_s;
 use crate::model::constants::LAST_JOBS;
 use crate::model::{FailedJobs, JobShare};
 
@@ -21,11 +22,11 @@ pub(super) fn with_failures(facts: Facts<'_>, name: &str, failed: Option<&Failed
     record.failed_share = (of.recent.failed > 0).then(|| share(of.recent));
     record.lasting_failed_share = of.lasting.map(share);
     record.failed_in_a_row = Some(of.in_a_row.failed).filter(|jobs| *jobs > 0);
-    record.failed_in_a_row_s = record.failed_in_a_row.map(|_| of.in_a_row.since_s + facts.read_ago_s());
+    record.failed_in_a_row_s = record.failed_in_a_row.map(|_| of.in_a_row.since_s + read_ago_s(facts));
     record.probable_failed_share =
         of.surge.filter(|surge| !surge.is_too_early).and_then(|surge| surge.failed_share);
     record.deaths_without_success = of.without_any_success.map_or(0, |deaths| deaths.failed);
-    record.last_failure_s = Some(of.last_failure_s + facts.read_ago_s());
+    record.last_failure_s = Some(of.last_failure_s + read_ago_s(facts));
     record.failure_gap_s = of.failure_gap_s;
     record
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::type_flow::seen_slowdown;
+use crate::diagnosis::state::limits::held_s;
 use crate::model::Lease;
 use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
 
@@ -29,7 +31,7 @@ pub(super) fn find(facts: Facts<'_>) -> Vec<LongRun<'_>> {
     }
     if facts.rows_at_work() > 0 {
         for lease in facts.sample.shown_leases().current().into_iter().flatten() {
-            let held_s = facts.held_s(lease).unwrap_or(0.0);
+            let held_s = held_s(facts, lease).unwrap_or(0.0);
             if let Some(allowed_s) = configured_s(facts, lease, held_s)
                 && allowed_s > held_s.max(STOPPED_AFTER_S)
             {
@@ -47,7 +49,7 @@ pub(super) fn is_long(facts: Facts<'_>, job_type: &str) -> bool {
 
 /// The new run time of a type that has slowed down isn't usual. Beside a busy queue, only the type's record goes back far enough.
 fn usual_run_s(facts: Facts<'_>, job_type: &str) -> f64 {
-    let before_slowdown_s = facts.seen_slowdown(job_type).map(|slowed| slowed.usual_s);
+    let before_slowdown_s = seen_slowdown(facts, job_type).map(|slowed| slowed.usual_s);
     let longest_s = before_slowdown_s.or(facts.flow_of(job_type).longest_run_s);
     longest_s.or_else(|| facts.record_of(job_type)?.usual_run_s).unwrap_or(0.0)
 }

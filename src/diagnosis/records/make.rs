@@ -11,6 +11,7 @@ use super::stuck::{Running, late_restart_s, owe_for_leases};
 use super::waits::{self, Waiting, Waits};
 use crate::diagnosis::leases::standing::LeaseJudge;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::deaths::{death_share, failed_runs_in_a_row, spread_deaths};
 use crate::model::constants::{
     FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, TYPES_ARE_OLD_S,
 };
@@ -131,7 +132,7 @@ fn of_table<'a>(
         last_success_s: last_work.map(|at| facts.ago_s(at).max(0.0)),
         proof: pace.and_then(|pace| pace.proof),
         why_work_may_go_on: why_work_may_go_on(facts),
-        death_share_of_hour: facts.spread_deaths().map(Deaths::share),
+        death_share_of_hour: spread_deaths(facts).map(Deaths::share),
         ..with_failures(facts, "", facts.failed_jobs(None))
     };
     add_waits(&mut record, waits.all.clone());
@@ -284,7 +285,7 @@ fn of_types(facts: Facts<'_>, waits: &Waits, long_runs: &[LongRun<'_>]) -> Vec<W
         names.extend(last.types.keys().map(String::as_str));
     }
     for (name, past) in &pasts {
-        if facts.deaths_in_a_row(past).is_some() || facts.death_share(past).is_some() {
+        if facts.deaths_in_a_row(past).is_some() || death_share(facts, past).is_some() {
             names.insert(name);
         }
     }
@@ -296,9 +297,9 @@ fn of_types(facts: Facts<'_>, waits: &Waits, long_runs: &[LongRun<'_>]) -> Vec<W
             job_type: Some(name.to_owned()),
             deaths_in_a_row: match past {
                 Some(past) => facts.deaths_in_a_row(past).map(|deaths| deaths.jobs),
-                None => facts.failed_runs_in_a_row(name),
+                None => failed_runs_in_a_row(facts, name),
             },
-            death_share_of_hour: past.and_then(|past| facts.death_share(past)),
+            death_share_of_hour: past.and_then(|past| death_share(facts, past)),
             oldest_due_s: waited_s.get(name).copied(),
             wait_limit_s: facts.wait_limit(Some(name)),
             last_success_s: last_success.map(|at| facts.ago_s(*at).max(0.0)),

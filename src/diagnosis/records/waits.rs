@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use super::long_runs::is_long;
 use super::record::Wait;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::leftovers::are_jobs_held_back;
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS, SAME_AGE_S, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{QueuePace, TypeCount};
 
@@ -112,7 +113,7 @@ impl Waits {
             limit_s,
             // Looking up the past of thousands of types would be costly, and it matters only behind a long run.
             is_long: Some(seconds > limit_s.min(STOPPED_AFTER_S) && is_long(facts, &of.job_type)),
-            is_overtaken: queue.pace.is_some_and(|pace| pace.is_overtaken) && !facts.are_jobs_held_back(),
+            is_overtaken: queue.pace.is_some_and(|pace| pace.is_overtaken) && !are_jobs_held_back(facts),
             is_overdue: false,
         });
     }

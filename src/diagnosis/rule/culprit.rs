@@ -39,15 +39,13 @@ impl Culprit {
     }
 }
 
-impl Facts<'_> {
-    /// The live worker for which `badness` is highest.
-    pub(in crate::diagnosis) fn worst_worker(
-        &self,
-        badness: impl Fn(&WorkerRow) -> Option<f64>,
-    ) -> Option<Culprit> {
-        let rated = self.sample.live_reports().filter_map(|worker| Some((worker, badness(worker)?)));
-        rated.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(worker, _)| Culprit::Worker(worker.name.clone()))
-    }
+/// The live worker for which `badness` is highest.
+pub(in crate::diagnosis) fn worst_worker(
+    facts: Facts<'_>,
+    badness: impl Fn(&WorkerRow) -> Option<f64>,
+) -> Option<Culprit> {
+    let rated = facts.sample.live_reports().filter_map(|worker| Some((worker, badness(worker)?)));
+    rated.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(worker, _)| Culprit::Worker(worker.name.clone()))
 }
 
 /// Whether `error` has the fixed parts of `pattern`, in order. `*` stands for the parts that vary.

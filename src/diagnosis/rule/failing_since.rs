@@ -4,6 +4,7 @@
 //! furthest back, but only with deaths.
 
 use super::since::{Clues, Since};
+use crate::diagnosis::state::jobs::deaths::{death_share, steady_deaths};
 use crate::model::{Deaths, TypeRecord};
 
 impl Clues<'_> {
@@ -35,14 +36,14 @@ impl Clues<'_> {
     /// The type with the most deaths stands for the queue.
     fn lasting_deaths(&self, job_type: Option<&str>) -> Option<Deaths> {
         let facts = self.facts;
-        let has_many = |record: &&TypeRecord| facts.death_share(record).is_some();
+        let has_many = |record: &&TypeRecord| death_share(facts, record).is_some();
         let record = match job_type {
             Some(name) => facts.record_of(name)?,
             None => {
                 facts.type_records().iter().filter(has_many).max_by_key(|record| record.last_hour.deaths)?
             }
         };
-        let steady = facts.steady_deaths(record);
+        let steady = steady_deaths(facts, record);
         match facts.deaths_in_a_row(record) {
             Some(row) if steady.is_none_or(|all| all.jobs <= row.jobs * 2) => Some(row),
             _ => steady,

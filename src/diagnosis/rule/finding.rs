@@ -9,6 +9,7 @@ use super::since::{Clues, Since};
 use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::ignored::without_ignored;
 use crate::model::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::model::{JobMatch, Reading, Screen, Trouble};
 use crate::text::{age, counted};
@@ -238,7 +239,7 @@ impl Finding {
         let mut rest = match owners.any(|own| own.job_type.is_none()) {
             true => Judged::good("ignored"),
             false => {
-                facts.without_ignored(self.name, |facts| self.unless_blind(facts, (self.judge)(facts)))
+                without_ignored(facts, self.name, |facts| self.unless_blind(facts, (self.judge)(facts)))
             }
         };
         if judged.verdict == Verdict::Bad

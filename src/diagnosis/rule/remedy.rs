@@ -34,16 +34,14 @@ impl Remedy {
     }
 }
 
-impl Facts<'_> {
-    pub(in crate::diagnosis) fn can_pause(&self) -> bool {
-        !self.sample.ways.refuses_pause
-    }
+pub(in crate::diagnosis) fn can_pause(facts: Facts<'_>) -> bool {
+    !facts.sample.ways.refuses_pause
+}
 
-    pub(in crate::diagnosis) fn can_give_up_running(&self) -> bool {
-        !self.sample.ways.refuses_running_give_up
-    }
+pub(in crate::diagnosis) fn can_give_up_running(facts: Facts<'_>) -> bool {
+    !facts.sample.ways.refuses_running_give_up
+}
 
-    pub(in crate::diagnosis) fn can_run_overdue(&self) -> bool {
-        self.sample.ways.run_now_moves
-    }
+pub(in crate::diagnosis) fn can_run_overdue(facts: Facts<'_>) -> bool {
+    facts.sample.ways.run_now_moves
 }

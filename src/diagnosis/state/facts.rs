@@ -100,7 +100,7 @@ impl<'a> Facts<'a> {
 
     /// Ready jobs and expired leases, which a worker would claim now.
     pub(in crate::diagnosis) fn due(&self) -> Option<u64> {
-        let mut expired = self.expired()?;
+        let mut expired = expired(*self)?;
         if self.leases().iter().any(|lease| !self.is_awaited(lease)) {
             expired = self.expired_leases().count() as u64;
         }
@@ -154,7 +154,7 @@ impl<'a> Facts<'a> {
             return Some(jobs);
         }
         let c = &self.sample.counts;
-        let live = c.running.current()?.saturating_sub(self.expired()?);
+        let live = c.running.current()?.saturating_sub(expired(*self)?);
         let holders = self.sample.holders.current().into_iter().flatten();
         let roster = self.roster();
         let of_gone: u64 = holders.filter(|h| roster.is_dead(&h.name)).map(|h| h.held - h.expired).sum();
@@ -166,12 +166,6 @@ impl<'a> Facts<'a> {
     /// The jobs that pgwake's workers are seen to run under a row lock.
     pub(in crate::diagnosis) fn own_row_locks(&self) -> u64 {
         self.sample.row_lockers().filter(|locker| locker.is_own_job()).map(|locker| locker.rows).sum()
-    }
-
-    /// Leases that are known to have expired. A lease without an end never is.
-    fn expired(&self) -> Option<u64> {
-        let s = self.sample;
-        s.counts.expired.current().copied().or(s.ways.lacks_lease_ends.then_some(0))
     }
 
     /// Whether jobs can't be claimed because of a lock or a read-only server.
@@ -192,6 +186,12 @@ impl<'a> Facts<'a> {
         };
         self.at_work() == Some(0) && is_quiet
     }
+}
+
+/// Leases that are known to have expired. A lease without an end never is.
+fn expired(facts: Facts<'_>) -> Option<u64> {
+    let s = facts.sample;
+    s.counts.expired.current().copied().or(s.ways.lacks_lease_ends.then_some(0))
 }
 
 /// `pid 71 (psql), idle in transaction for 4m12s`.

@@ -4,29 +4,27 @@ use super::facts::Facts;
 use super::memo::Memo;
 use crate::model::{Backlog, Reading, Sample};
 
-impl Facts<'_> {
-    /// Calls `judge` without the jobs of the types for which `finding` is ignored, so that they hide no other type.
-    pub(in crate::diagnosis) fn without_ignored<T>(
-        self,
-        finding: &str,
-        judge: impl FnOnce(Facts<'_>) -> T,
-    ) -> T {
-        let ways = &self.sample.ways;
-        if !ways.limits.iter().any(|own| own.job_type.is_some() && own.ignores(finding)) {
-            return judge(self);
-        }
-        let counts = |job_type: &str| !ways.ignores_type(finding, job_type);
-        let mut sample = self.sample.clone();
-        let mut backlog = self.backlog.cloned();
-        if let Some(backlog) = &mut backlog {
-            keep_ready(&mut sample, backlog, &counts);
-        }
-        keep_running(&mut sample, &counts);
-        keep_failures(&mut sample, &counts);
-        sample.ways.limits.retain(|own| own.job_type.as_deref().is_none_or(counts));
-        let memo = Memo::with(self.roster());
-        judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: Some(&memo), ..self })
+/// Calls `judge` without the jobs of the types for which `finding` is ignored, so that they hide no other type.
+pub(in crate::diagnosis) fn without_ignored<T>(
+    facts: Facts<'_>,
+    finding: &str,
+    judge: impl FnOnce(Facts<'_>) -> T,
+) -> T {
+    let ways = &facts.sample.ways;
+    if !ways.limits.iter().any(|own| own.job_type.is_some() && own.ignores(finding)) {
+        return judge(facts);
     }
+    let counts = |job_type: &str| !ways.ignores_type(finding, job_type);
+    let mut sample = facts.sample.clone();
+    let mut backlog = facts.backlog.cloned();
+    if let Some(backlog) = &mut backlog {
+        keep_ready(&mut sample, backlog, &counts);
+    }
+    keep_running(&mut sample, &counts);
+    keep_failures(&mut sample, &counts);
+    sample.ways.limits.retain(|own| own.job_type.as_deref().is_none_or(counts));
+    let memo = Memo::with(facts.roster());
+    judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: Some(&memo), ..facts })
 }
 
 fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) -> bool) {

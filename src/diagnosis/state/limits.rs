@@ -44,7 +44,7 @@ impl<'a> Facts<'a> {
             job_type: Some(&of.job_type),
         };
         let mut each: Vec<Lateness<'a>> = self.ready_types().map(of_type).collect();
-        if !self.is_type_of_oldest_known() {
+        if !is_type_of_oldest_known(*self) {
             // It may have the longest limit.
             each.push(Lateness { limit_s: self.longest_wait_limit(), ..whole });
         }
@@ -58,32 +58,7 @@ impl<'a> Facts<'a> {
     }
 
     pub(in crate::diagnosis) fn longest_wait_limit(&self) -> f64 {
-        self.wait_limits().fold(0.0, f64::max)
-    }
-
-    fn wait_limits(&self) -> impl Iterator<Item = f64> {
-        self.sample.ways.limits.iter().filter_map(|own| own.oldest_ready_s).chain([self.wait_limit(None)])
-    }
-
-    fn is_type_of_oldest_known(&self) -> bool {
-        let read_at = self.backlog.and_then(|backlog| backlog.ready.at());
-        let read_ago_s = read_at.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
-        let longest_s = self.ready_types().filter_map(|of| of.edge).fold(0.0, f64::max);
-        longest_s + read_ago_s.max(0.0) + WAITS_S >= self.oldest()
-    }
-
-    /// Whether only some of the ready jobs were read for their types.
-    fn are_ready_types_sampled(&self) -> bool {
-        let ready = self.backlog.and_then(|backlog| backlog.ready.current());
-        ready.is_some_and(ByType::is_sampled)
-    }
-
-    /// Whether it depends on its type whether a job is late, and that type wasn't read.
-    pub(super) fn is_limit_unknown(&self) -> bool {
-        self.has_type_limits()
-            && (!self.is_type_of_oldest_known() || self.are_ready_types_sampled())
-            && !self.is_any_late()
-            && self.wait_limits().any(|limit_s| self.oldest() > limit_s)
+        wait_limits(*self).fold(0.0, f64::max)
     }
 
     /// The limits of this queue. The age of the oldest ready job passes its limit just when some type is late.
@@ -107,21 +82,13 @@ impl<'a> Facts<'a> {
 
     /// How long a due job may wait before that's unusual. `longest` is the longest such wait in the past.
     pub(in crate::diagnosis) fn patience(&self, job_type: Option<&str>, longest: Option<f64>) -> f64 {
-        self.patience_within(self.wait_limit(job_type), job_type, longest)
+        patience_within(*self, self.wait_limit(job_type), job_type, longest)
     }
 
     /// The same for the job that's furthest beyond its limit. If its type wasn't read, it may have the longest limit.
     pub(in crate::diagnosis) fn patience_of_latest(&self, longest: Option<f64>) -> f64 {
         let late = self.lateness();
-        self.patience_within(late.limit_s, late.job_type, longest)
-    }
-
-    fn patience_within(&self, limit: f64, job_type: Option<&str>, longest: Option<f64>) -> f64 {
-        match longest {
-            _ if self.starts_on_demand(job_type) => limit,
-            Some(longest) => (longest * 2.0 + 2.0).clamp(limit * SHORTEST_WAIT, limit),
-            None => limit * UNKNOWN_WAIT,
-        }
+        patience_within(*self, late.limit_s, late.job_type, longest)
     }
 
     /// The shortest wait that can be a problem.
@@ -133,42 +100,79 @@ impl<'a> Facts<'a> {
         self.flow_of(job_type).usual_run_s
     }
 
-    /// For a type whose runs have left the recent history, as those of one that hangs do.
-    pub(in crate::diagnosis) fn usual_run_on_record(&self, job_type: &str) -> Option<f64> {
-        let record = self.record_of(job_type)?;
-        if record.last_day.successes < Some(RECORDED_RUNS) && record.gap_s.is_none() {
-            return None;
-        }
-        Some(record.usual_run_s?.max(self.flow_of(job_type).longest_run_s.unwrap_or(0.0)))
-    }
-
     pub(in crate::diagnosis) fn run_limit(&self, job_type: &str) -> Option<f64> {
         self.sample.ways.limit(Some(job_type), |limits| limits.longest_run_s)
-    }
-
-    /// The shortest run that can be a problem.
-    pub(in crate::diagnosis) fn shortest_long_run(&self) -> f64 {
-        self.lateness().limit_s * SHORTEST_RUN
-    }
-
-    /// The one rule for a job that runs too long: beyond the user's limit, or else far longer than its type has taken.
-    pub(in crate::diagnosis) fn too_long_after(&self, job_type: &str, usual_s: Option<f64>) -> Option<f64> {
-        self.run_limit(job_type).or_else(|| Some((usual_s? * FAR_LONGER).max(self.shortest_long_run())))
-    }
-
-    /// Whether this run is no surprise so far: it's within its limit, or within twice the longest run of its type.
-    pub(in crate::diagnosis) fn is_expected_run(&self, lease: &Lease) -> bool {
-        let by_past = || Some(self.flow_of(&lease.job_type).longest_run_s? * 2.0);
-        let run_s = lease.known_run_s(self.sample.taken_at).unwrap_or(0.0);
-        self.run_limit(&lease.job_type).or_else(by_past).is_some_and(|seconds| run_s < seconds)
     }
 
     pub(in crate::diagnosis) fn leases(&self) -> &'a [Lease] {
         self.sample.leases.current().map_or(&[], Vec::as_slice)
     }
+}
 
-    /// Seconds since the lease began, if the table says.
-    pub(in crate::diagnosis) fn held_s(&self, lease: &Lease) -> Option<f64> {
-        Some((self.sample.taken_at - lease.since?).as_seconds_f64())
+fn wait_limits(facts: Facts<'_>) -> impl Iterator<Item = f64> {
+    facts.sample.ways.limits.iter().filter_map(|own| own.oldest_ready_s).chain([facts.wait_limit(None)])
+}
+
+fn is_type_of_oldest_known(facts: Facts<'_>) -> bool {
+    let read_at = facts.backlog.and_then(|backlog| backlog.ready.at());
+    let read_ago_s = read_at.map_or(0.0, |at| (facts.sample.taken_at - at).as_seconds_f64());
+    let longest_s = facts.ready_types().filter_map(|of| of.edge).fold(0.0, f64::max);
+    longest_s + read_ago_s.max(0.0) + WAITS_S >= facts.oldest()
+}
+
+/// Whether only some of the ready jobs were read for their types.
+fn are_ready_types_sampled(facts: Facts<'_>) -> bool {
+    let ready = facts.backlog.and_then(|backlog| backlog.ready.current());
+    ready.is_some_and(ByType::is_sampled)
+}
+
+/// Whether it depends on its type whether a job is late, and that type wasn't read.
+pub(super) fn is_limit_unknown(facts: Facts<'_>) -> bool {
+    facts.has_type_limits()
+        && (!is_type_of_oldest_known(facts) || are_ready_types_sampled(facts))
+        && !facts.is_any_late()
+        && wait_limits(facts).any(|limit_s| facts.oldest() > limit_s)
+}
+
+fn patience_within(facts: Facts<'_>, limit: f64, job_type: Option<&str>, longest: Option<f64>) -> f64 {
+    match longest {
+        _ if facts.starts_on_demand(job_type) => limit,
+        Some(longest) => (longest * 2.0 + 2.0).clamp(limit * SHORTEST_WAIT, limit),
+        None => limit * UNKNOWN_WAIT,
     }
+}
+
+/// For a type whose runs have left the recent history, as those of one that hangs do.
+pub(in crate::diagnosis) fn usual_run_on_record(facts: Facts<'_>, job_type: &str) -> Option<f64> {
+    let record = facts.record_of(job_type)?;
+    if record.last_day.successes < Some(RECORDED_RUNS) && record.gap_s.is_none() {
+        return None;
+    }
+    Some(record.usual_run_s?.max(facts.flow_of(job_type).longest_run_s.unwrap_or(0.0)))
+}
+
+/// The shortest run that can be a problem.
+pub(in crate::diagnosis) fn shortest_long_run(facts: Facts<'_>) -> f64 {
+    facts.lateness().limit_s * SHORTEST_RUN
+}
+
+/// The one rule for a job that runs too long: beyond the user's limit, or else far longer than its type has taken.
+pub(in crate::diagnosis) fn too_long_after(
+    facts: Facts<'_>,
+    job_type: &str,
+    usual_s: Option<f64>,
+) -> Option<f64> {
+    facts.run_limit(job_type).or_else(|| Some((usual_s? * FAR_LONGER).max(shortest_long_run(facts))))
+}
+
+/// Whether this run is no surprise so far: it's within its limit, or within twice the longest run of its type.
+pub(in crate::diagnosis) fn is_expected_run(facts: Facts<'_>, lease: &Lease) -> bool {
+    let by_past = || Some(facts.flow_of(&lease.job_type).longest_run_s? * 2.0);
+    let run_s = lease.known_run_s(facts.sample.taken_at).unwrap_or(0.0);
+    facts.run_limit(&lease.job_type).or_else(by_past).is_some_and(|seconds| run_s < seconds)
+}
+
+/// Seconds since the lease began, if the table says.
+pub(in crate::diagnosis) fn held_s(facts: Facts<'_>, lease: &Lease) -> Option<f64> {
+    Some((facts.sample.taken_at - lease.since?).as_seconds_f64())
 }

@@ -4,7 +4,7 @@
 //! takes a memory of earlier passes is in `estimate`.
 
 pub(super) mod facts;
-mod ignored;
+pub(super) mod ignored;
 pub(super) mod jobs;
 pub(super) mod limits;
 pub(super) mod memo;

@@ -7,7 +7,7 @@ pub(crate) mod release_grounds;
 pub(crate) mod remembered;
 pub mod runbook;
 pub(crate) mod shown_facts;
-mod statements;
+pub(crate) mod statements;
 pub(crate) mod sums;
 pub mod why_job_waits;
 pub(crate) mod work;

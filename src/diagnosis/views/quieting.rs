@@ -8,6 +8,7 @@ use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::Level;
 use crate::diagnosis::rule::kind::Kind;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::silence::silences;
 
 /// The longest limit that the configuration takes for a wait or a run.
 const WEEK_S: f64 = 7.0 * 86_400.0;
@@ -84,7 +85,7 @@ impl Problem {
                     leases.filter_map(|lease| lease.since.or(lease.run.not_before).or(lease.known_start()));
                 limit("longest_run", (facts.sample.taken_at - starts.min()?).as_seconds_f64())
             }
-            Kind::MissingJob => limit("expect_every", facts.silences().iter().find_map(|of| of.seconds)?),
+            Kind::MissingJob => limit("expect_every", silences(facts).iter().find_map(|of| of.seconds)?),
             Kind::Leftovers | Kind::Unclaimable | Kind::NoWorker | Kind::Failures | Kind::Specific => None,
         }
     }

@@ -7,10 +7,15 @@ use crate::diagnosis::findings::{failing, find, job_repeats, job_runs_long, jobs
 use crate::diagnosis::findings::{
     never_claimed, rows_locked, scheduled_overdue, type_waits, unknown_state, worker_gone,
 };
+use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::second_run;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::{StopsClaims, Verdict};
+use crate::diagnosis::rule::remedy::can_run_overdue;
 use crate::diagnosis::state::facts::{Facts, describe_locker};
+use crate::diagnosis::state::limits::held_s;
+use crate::diagnosis::state::workers::presence::why_probably_no_worker;
+use crate::diagnosis::state::workers::records::about_mover;
 use crate::diagnosis::state::workers::words::describe_death;
 use crate::model::{
     Cause, Death, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
@@ -134,9 +139,9 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
 fn explain_scheduled(job: &JobFacts, facts: Facts<'_>) -> Why {
     let text = match job.row.due.map(|due| (due - facts.sample.taken_at).as_seconds_f64()) {
         Some(left) if scheduled_overdue::is_late(facts, -left) => {
-            let text = format!("it's {} overdue · {}", age(-left), facts.about_mover());
+            let text = format!("it's {} overdue · {}", age(-left), about_mover(facts));
             let why = because(scheduled_overdue::FINDING.name, text);
-            return if facts.can_run_overdue() { why.helps(JobAction::RunNow) } else { why };
+            return if can_run_overdue(facts) { why.helps(JobAction::RunNow) } else { why };
         }
         Some(left) => format!("it's due in {}", age(left)),
         None => "it's put off forever".to_owned(),
@@ -204,7 +209,7 @@ fn explain_abandoned(lease: &Lease, death: Option<Death>, facts: Facts<'_>) -> W
         _ => format!("the lease of {holder}"),
     };
     let overdue_s = -left.unwrap_or(0.0);
-    let text = format!("{whose} expired {}, and {}", ago(overdue_s), facts.about_rescue());
+    let text = format!("{whose} expired {}, and {}", ago(overdue_s), about_rescue(facts));
     let why = because("lease-expired", facts.sample.ways.with_lease_assumption(text));
     let is_claimed_soon = facts.rescuer() == Some(Rescuer::Claim) && overdue_s <= facts.fallback_s;
     if is_claimed_soon { why } else { why.helps(JobAction::Release) }
@@ -214,9 +219,9 @@ fn explain_abandoned(lease: &Lease, death: Option<Death>, facts: Facts<'_>) -> W
 fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     let now = facts.sample.taken_at;
     let holder = &lease.holder;
-    let held = facts.held_s(lease).map_or_else(String::new, |s| format!(" for {}", age(s)));
+    let held = held_s(facts, lease).map_or_else(String::new, |s| format!(" for {}", age(s)));
     let locked = format!("locked by {holder}{held}");
-    if let Some(why) = facts.why_probably_no_worker() {
+    if let Some(why) = why_probably_no_worker(facts) {
         return because(
             no_worker::FINDING.name,
             format!("{locked}, but there's probably no worker: {why}"),

@@ -18,6 +18,7 @@ use crate::diagnosis::assessment::problem_log::ProblemLog;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::memo::{Data, Memo, Recent};
 use crate::diagnosis::state::series::Series;
+use crate::diagnosis::state::wake_ups::missing_link::{link_missing_now, step_of_chain};
 use crate::model::{Backlog, Holder, LinkState, Reading, Rebuilt, Roster, Sample};
 
 /// How much of each series a fleet keeps.
@@ -114,7 +115,7 @@ impl<V: Default> QueueWatch<V> {
         let memo = self.memo.clone();
         let facts =
             Facts { memo: Some(&memo), ..Facts::new(&sample, None, &rules.limits, rules.fallback_s) };
-        match heard.and_then(|wake_ups| facts.step_of_chain(wake_ups, self.age_s(mono))) {
+        match heard.and_then(|wake_ups| step_of_chain(facts, wake_ups, self.age_s(mono))) {
             Some(step) => self.series.chain.add(step),
             None => self.series.chain.interrupt(),
         }
@@ -146,7 +147,7 @@ impl<V: Default> QueueWatch<V> {
         alerts.follow_questions(sample);
         let verdicts = alerts.judge(facts);
         let changes = alerts.advance(facts, &verdicts);
-        let missing_link = facts.link_missing_now();
+        let missing_link = link_missing_now(facts);
         let grounds = Grounds { facts, verdicts: &verdicts, alerts: &alerts, series: &self.series, mono };
         if !rules.is_in_fleet {
             log.observe(grounds);

@@ -4,7 +4,7 @@ use super::{describe_queue, jobs_of, with_words_of};
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::finding::{Judged, Verdict};
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::jobs::forecast::{describe_end, direction};
+use crate::diagnosis::state::jobs::forecast::{describe_end, direction, is_backlog_shrinking};
 use crate::model::constants::{SENTENCE_CELLS, WORKED_OFF_WITHIN_S};
 use crate::model::{InAndOut, Quality};
 use crate::text::{age, rate, width};
@@ -33,7 +33,7 @@ pub(in crate::diagnosis) fn with_backlog(facts: Facts<'_>, judged: Judged, late:
     }
     let is_worked_off = cause.worked_off_in_s.is_none_or(|seconds| seconds <= WORKED_OFF_WITHIN_S);
     let shrinks =
-        if cause.is_only_backlog { facts.is_backlog_shrinking() } else { cause.worked_off_in_s.is_some() };
+        if cause.is_only_backlog { is_backlog_shrinking(facts) } else { cause.worked_off_in_s.is_some() };
     let judged = Judged { is_shrinking: shrinks && is_worked_off, ..judged };
     let mut judged =
         with_words_of(facts, cause, judged.about(jobs_of(facts, cause)).because(evidence.join(" · ")));

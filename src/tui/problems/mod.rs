@@ -14,6 +14,7 @@ use super::state::table::Row;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::views::queue_row::QueueRow;
+use crate::diagnosis::views::statements;
 use crate::diagnosis::{Diagnosis, Level};
 use crate::model::Embedded;
 use crate::text::{count, width, wrap};
@@ -71,7 +72,7 @@ fn about_drain(ui: Ui<'_>) -> Option<String> {
     }
     let rows = ui.app.problem_rows(ui.now);
     let worst = rows.first().filter(|worst| !worst.is_quiet())?;
-    ui.app.finding_facts(ui.now)?.about_drain(&worst.sentence())
+    statements::about_drain(ui.app.finding_facts(ui.now)?, &worst.sentence())
 }
 
 /// `text` in at most `most` lines. Only a long name or error loses its middle.

@@ -2,6 +2,7 @@
 
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::limits::is_limit_unknown;
 use crate::model::Trouble;
 use crate::text::age;
 
@@ -20,27 +21,27 @@ impl Facts<'_> {
         if let Some(why) = ready.trouble() {
             return Some(BlindSpot { figure: "ready", why: why.to_string() });
         }
-        let why = self.why_age_is_unknown()?;
+        let why = why_age_is_unknown(*self)?;
         Some(BlindSpot { figure: OLDEST, why })
     }
+}
 
-    fn why_age_is_unknown(&self) -> Option<String> {
-        let oldest = &self.sample.vitals.oldest_ready;
-        match oldest.trouble() {
-            Some(Trouble::NotApplicable(_)) => None,
-            Some(why) => Some(why.to_string()),
-            // A lower bound can prove that a job is late, but never that none is.
-            None if oldest.is_bound() && self.oldest() <= self.thresholds().oldest_ready_s => {
-                let why = self.sample.survey.as_ref().and_then(|survey| survey.why_age.as_ref());
-                let why = why.map_or_else(String::new, |why| format!(" ({why})"));
-                Some(format!("only a lower bound is known, ≥{}{why}", age(self.oldest())))
-            }
-            None if self.is_limit_unknown() => Some(format!(
-                "types have their own limits, and not all jobs that have waited up to {} were read for their type",
-                age(self.oldest())
-            )),
-            None => None,
+fn why_age_is_unknown(facts: Facts<'_>) -> Option<String> {
+    let oldest = &facts.sample.vitals.oldest_ready;
+    match oldest.trouble() {
+        Some(Trouble::NotApplicable(_)) => None,
+        Some(why) => Some(why.to_string()),
+        // A lower bound can prove that a job is late, but never that none is.
+        None if oldest.is_bound() && facts.oldest() <= facts.thresholds().oldest_ready_s => {
+            let why = facts.sample.survey.as_ref().and_then(|survey| survey.why_age.as_ref());
+            let why = why.map_or_else(String::new, |why| format!(" ({why})"));
+            Some(format!("only a lower bound is known, ≥{}{why}", age(facts.oldest())))
         }
+        None if is_limit_unknown(facts) => Some(format!(
+            "types have their own limits, and not all jobs that have waited up to {} were read for their type",
+            age(facts.oldest())
+        )),
+        None => None,
     }
 }
 

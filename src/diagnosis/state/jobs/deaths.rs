@@ -33,73 +33,71 @@ impl<'a> Facts<'a> {
         (is_in_use && self.ago_s(deaths.since) > STOPPED_AFTER_S).then_some(deaths)
     }
 
-    /// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.
-    pub(in crate::diagnosis) fn steady_deaths(&self, record: &TypeRecord) -> Option<Deaths> {
-        let deaths = record.recent_deaths?;
-        if !self.is_steady(deaths, record.last_death.or(record.died_after)?, Some(&record.job_type)) {
-            return None;
-        }
-        Some(of_this_incident(deaths, record.dying_since))
-    }
-
-    fn is_steady(&self, deaths: Deaths, last_death: DateTime<Utc>, job_type: Option<&str>) -> bool {
-        let is_spread =
-            deaths.is_heavy || (last_death - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
-        let successes_since = self.outcomes(job_type).map_or(0, |of| of.successes_in_a_row);
-        // At the lowest share that warns, so many successes in a row are hardly chance.
-        is_spread && successes_since < LAST_JOBS * 2
-    }
-
-    pub(in crate::diagnosis) fn death_share(&self, record: &TypeRecord) -> Option<f64> {
-        self.steady_deaths(record).filter(|deaths| deaths.jobs >= LAST_JOBS).map(Deaths::share)
-    }
-
-    /// The last hour's deaths of the types that don't warn by themselves, beside the successes of all.
-    pub(in crate::diagnosis) fn spread_deaths(&self) -> Option<Deaths> {
-        let past = self.sample.activity.past.current().filter(|past| !past.is_cut)?;
-        let mut all = Deaths { since: self.sample.taken_at, or_earlier: true, ..Deaths::default() };
-        let mut last_death = DateTime::UNIX_EPOCH;
-        let mut starts = Vec::new();
-        for record in &past.types {
-            all.successes += record.last_hour.successes.unwrap_or(0);
-            let is_own_loss = self.death_share(record).is_some_and(|share| share >= LOSS_SHARE);
-            let do_all_die = self.deaths_in_a_row(record).is_some_and(|it| it.jobs >= DEATHS_IN_A_ROW);
-            if let Some(deaths) = record.recent_deaths.filter(|_| !is_own_loss && !do_all_die) {
-                all.jobs += deaths.jobs;
-                all.since = all.since.min(deaths.since);
-                starts.push(of_this_incident(deaths, record.dying_since).since);
-                last_death = last_death.max(record.last_death.or(record.died_after)?);
-            }
-        }
-        (all.jobs >= LAST_JOBS && self.is_steady(all, last_death, None))
-            .then(|| of_this_incident(all, starts.into_iter().min()))
-    }
-
-    /// The runs of a recurring task that have failed since its last success, where the table keeps only that number.
-    pub(in crate::diagnosis) fn failed_runs_in_a_row(&self, job_type: &str) -> Option<u64> {
-        let attempts = self.sample.activity.attempts.current()?;
-        let runs = self.failed_jobs(Some(job_type))?.in_a_row;
-        (attempts.only_last_runs && runs.since_s > STOPPED_AFTER_S).then_some(runs.failed)
-    }
-
-    /// `3 failed for good in the last hour`.
-    pub(in crate::diagnosis) fn about_deaths(&self) -> Option<String> {
-        let records = self.type_records();
-        let jobs: u64 = records.iter().filter_map(|of| of.last_hour.deaths).sum();
-        let is_bound = records.iter().any(|of| of.last_hour.deaths.is_none())
-            || self.sample.activity.past.current().is_some_and(|past| past.is_cut || past.is_reading);
-        let has_undated = records.iter().any(|of| of.undated_deaths > 0);
-        let lacks_types = self.sample.activity.past.current().is_some_and(|past| past.lacks_types);
-        match jobs {
-            0 if lacks_types => Some("can't see the failed jobs of all types".to_owned()),
-            0 => has_undated.then(|| "can't see when jobs failed for good".to_owned()),
-            _ => {
-                Some(format!("{} failed for good in the last hour", Quality::of_list(is_bound).count(jobs)))
-            }
-        }
-    }
-
     pub(in crate::diagnosis) fn ago_s(&self, at: DateTime<Utc>) -> f64 {
         (self.sample.taken_at - at).as_seconds_f64()
+    }
+}
+
+/// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.
+pub(in crate::diagnosis) fn steady_deaths(facts: Facts<'_>, record: &TypeRecord) -> Option<Deaths> {
+    let deaths = record.recent_deaths?;
+    if !is_steady(facts, deaths, record.last_death.or(record.died_after)?, Some(&record.job_type)) {
+        return None;
+    }
+    Some(of_this_incident(deaths, record.dying_since))
+}
+
+fn is_steady(facts: Facts<'_>, deaths: Deaths, last_death: DateTime<Utc>, job_type: Option<&str>) -> bool {
+    let is_spread =
+        deaths.is_heavy || (last_death - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
+    let successes_since = facts.outcomes(job_type).map_or(0, |of| of.successes_in_a_row);
+    // At the lowest share that warns, so many successes in a row are hardly chance.
+    is_spread && successes_since < LAST_JOBS * 2
+}
+
+pub(in crate::diagnosis) fn death_share(facts: Facts<'_>, record: &TypeRecord) -> Option<f64> {
+    steady_deaths(facts, record).filter(|deaths| deaths.jobs >= LAST_JOBS).map(Deaths::share)
+}
+
+/// The last hour's deaths of the types that don't warn by themselves, beside the successes of all.
+pub(in crate::diagnosis) fn spread_deaths(facts: Facts<'_>) -> Option<Deaths> {
+    let past = facts.sample.activity.past.current().filter(|past| !past.is_cut)?;
+    let mut all = Deaths { since: facts.sample.taken_at, or_earlier: true, ..Deaths::default() };
+    let mut last_death = DateTime::UNIX_EPOCH;
+    let mut starts = Vec::new();
+    for record in &past.types {
+        all.successes += record.last_hour.successes.unwrap_or(0);
+        let is_own_loss = death_share(facts, record).is_some_and(|share| share >= LOSS_SHARE);
+        let do_all_die = facts.deaths_in_a_row(record).is_some_and(|it| it.jobs >= DEATHS_IN_A_ROW);
+        if let Some(deaths) = record.recent_deaths.filter(|_| !is_own_loss && !do_all_die) {
+            all.jobs += deaths.jobs;
+            all.since = all.since.min(deaths.since);
+            starts.push(of_this_incident(deaths, record.dying_since).since);
+            last_death = last_death.max(record.last_death.or(record.died_after)?);
+        }
+    }
+    (all.jobs >= LAST_JOBS && is_steady(facts, all, last_death, None))
+        .then(|| of_this_incident(all, starts.into_iter().min()))
+}
+
+/// The runs of a recurring task that have failed since its last success, where the table keeps only that number.
+pub(in crate::diagnosis) fn failed_runs_in_a_row(facts: Facts<'_>, job_type: &str) -> Option<u64> {
+    let attempts = facts.sample.activity.attempts.current()?;
+    let runs = facts.failed_jobs(Some(job_type))?.in_a_row;
+    (attempts.only_last_runs && runs.since_s > STOPPED_AFTER_S).then_some(runs.failed)
+}
+
+/// `3 failed for good in the last hour`.
+pub(in crate::diagnosis) fn about_deaths(facts: Facts<'_>) -> Option<String> {
+    let records = facts.type_records();
+    let jobs: u64 = records.iter().filter_map(|of| of.last_hour.deaths).sum();
+    let is_bound = records.iter().any(|of| of.last_hour.deaths.is_none())
+        || facts.sample.activity.past.current().is_some_and(|past| past.is_cut || past.is_reading);
+    let has_undated = records.iter().any(|of| of.undated_deaths > 0);
+    let lacks_types = facts.sample.activity.past.current().is_some_and(|past| past.lacks_types);
+    match jobs {
+        0 if lacks_types => Some("can't see the failed jobs of all types".to_owned()),
+        0 => has_undated.then(|| "can't see when jobs failed for good".to_owned()),
+        _ => Some(format!("{} failed for good in the last hour", Quality::of_list(is_bound).count(jobs))),
     }
 }

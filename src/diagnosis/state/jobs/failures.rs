@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use crate::diagnosis::harm::Weight;
 use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::deaths::{spread_deaths, steady_deaths};
 use crate::model::constants::{
     DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, LAST_JOBS, PROBABLE_SHARE, STOPPED_AFTER_S,
 };
@@ -34,7 +35,7 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn failures(&self) -> Vec<Failures<'a>> {
         let records = self.records();
         let mut types: Vec<Failures<'a>> =
-            records.types.iter().filter_map(|of| self.describe_failures(of)).collect();
+            records.types.iter().filter_map(|of| describe_failures(*self, of)).collect();
         types.sort_by_key(|of| {
             (
                 Reverse(of.weight),
@@ -61,15 +62,7 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn failures_of(&self, job_type: Option<&str>) -> Option<Failures<'a>> {
         let records = self.records();
         let own = records.all().filter(|record| record.job_type.as_deref() == job_type);
-        own.filter_map(|record| self.describe_failures(record)).min_by_key(|of| Reverse(of.weight))
-    }
-
-    /// Whether most ready jobs of a type have failed, and that warns. In a table without a due time, they keep their age.
-    pub(in crate::diagnosis) fn keeps_failing_in_line(&self, of: &TypeCount) -> bool {
-        let warns = |job_type| self.failures_of(job_type).is_some_and(|it| it.weight >= Weight::Failing);
-        self.sample.ways.is_hand_written
-            && of.retrying * 2 > of.jobs
-            && (warns(Some(&of.job_type)) || warns(None))
+        own.filter_map(|record| describe_failures(*self, record)).min_by_key(|of| Reverse(of.weight))
     }
 
     pub(in crate::diagnosis) fn failed_jobs(&self, job_type: Option<&str>) -> Option<&'a FailedJobs> {
@@ -77,166 +70,9 @@ impl<'a> Facts<'a> {
         job_type.map_or(Some(&last.all), |name| last.types.get(name))
     }
 
-    pub(in crate::diagnosis) fn read_ago_s(&self) -> f64 {
-        self.sample.activity.last_jobs.at().map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64())
-    }
-
     pub(in crate::diagnosis) fn outcomes(&self, job_type: Option<&str>) -> Option<&'a Outcomes> {
         let attempts = self.sample.activity.attempts.current()?;
         job_type.map_or(Some(&attempts.all), |name| Some(&attempts.of_type(name)?.outcomes))
-    }
-
-    pub(in crate::diagnosis) fn most_failing_type(&self) -> Option<&'a str> {
-        let types = self.sample.activity.attempts.current()?.types.iter();
-        Some(&types.max_by_key(|of| of.outcomes.last_minute.failed)?.job_type)
-    }
-
-    /// The most common error. A rare type has none among the newest attempts.
-    pub(in crate::diagnosis) fn usual_error(&self, job_type: Option<&str>) -> Option<String> {
-        if let Some(error) = self.outcomes(job_type).and_then(|of| of.error.clone()) {
-            return Some(error);
-        }
-        let causes = self.backlog?.causes.value()?.causes.iter();
-        let own = causes.filter(|cause| {
-            !cause.cause.is_empty()
-                && !cause.is_given_up()
-                && job_type.is_none_or(|name| cause.job_type == name)
-        });
-        Some(own.max_by_key(|cause| cause.newest())?.cause.clone())
-    }
-
-    fn describe_failures(&self, work: &WorkRecord) -> Option<Failures<'a>> {
-        let weight = work.weight_of_failures()?;
-        let of_last_minutes = WorkRecord {
-            deaths_in_a_row: None,
-            death_share_of_hour: None,
-            deaths_without_success: 0,
-            ..work.clone()
-        };
-        if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight)
-            && let Some(deaths) = self.describe_deaths(work, weight)
-        {
-            return Some(deaths);
-        }
-        let work = &of_last_minutes;
-        let last = self.sample.activity.last_jobs.current()?;
-        if let Some(name) = &work.named_queue {
-            let (name, of) = last.named_queues.get_key_value(name)?;
-            let mut found = describe_share(None, weight, of, last);
-            found.evidence = format!("in the queue {name}, {}", found.evidence);
-            found.since_s += self.read_ago_s();
-            return Some(Failures { named_queue: Some(name), ..found });
-        }
-        let (job_type, of) = match &work.job_type {
-            Some(name) => last.types.get_key_value(name).map(|(name, of)| (Some(name.as_str()), of))?,
-            None => (None, &last.all),
-        };
-        let by_share = WorkRecord { probable_failed_share: None, ..work.clone() }.weight_of_failures();
-        let mut found = match of.surge {
-            Some(surge) if by_share < Some(weight) => describe_surge(job_type, weight, surge, last),
-            _ => describe_share(job_type, weight, of, last),
-        };
-        found.since_s += self.read_ago_s();
-        Some(found)
-    }
-
-    fn describe_deaths(&self, work: &WorkRecord, weight: Weight) -> Option<Failures<'a>> {
-        let Some(name) = &work.job_type else {
-            return Some(self.describe_loss(None, self.spread_deaths()?, weight));
-        };
-        if work.deaths_without_success >= LAST_JOBS {
-            return self.describe_deaths_without_success(name, weight);
-        }
-        let record = self.record_of(name)?;
-        let job_type = Some(record.job_type.as_str());
-        let Some(deaths) = self.deaths_in_a_row(record).filter(|deaths| deaths.jobs >= DEATHS_IN_A_ROW)
-        else {
-            return Some(self.describe_loss(job_type, self.steady_deaths(record)?, weight));
-        };
-        let mut evidence =
-            format!("the last {} {}jobs failed for good", count(deaths.jobs), kind(job_type));
-        if let Some(at) = record.last_success {
-            evidence += &format!(", last success {}", ago(self.ago_s(at)));
-        }
-        Some(Failures { evidence, does_none_succeed: true, ..self.describe_loss(job_type, deaths, weight) })
-    }
-
-    fn describe_deaths_without_success(&self, job_type: &str, weight: Weight) -> Option<Failures<'a>> {
-        let (name, of) = self.sample.activity.last_jobs.current()?.types.get_key_value(job_type)?;
-        let JobShare { failed, since_s, .. } = of.without_any_success?;
-        Some(Failures {
-            job_type: Some(name),
-            named_queue: None,
-            weight,
-            evidence: format!(
-                "{} {}jobs failed for good, and none is known to have succeeded",
-                count(failed),
-                kind(Some(name))
-            ),
-            since_s: since_s + self.read_ago_s(),
-            or_earlier: true,
-            does_none_succeed: false,
-            is_by_record: true,
-        })
-    }
-
-    fn describe_loss(&self, job_type: Option<&'a str>, deaths: Deaths, weight: Weight) -> Failures<'a> {
-        let all = count(deaths.jobs + deaths.successes);
-        Failures {
-            job_type,
-            named_queue: None,
-            weight,
-            evidence: format!(
-                "{} of the last {all} {}jobs failed for good",
-                count(deaths.jobs),
-                kind(job_type)
-            ),
-            since_s: self.ago_s(deaths.since),
-            or_earlier: deaths.or_earlier,
-            does_none_succeed: false,
-            is_by_record: true,
-        }
-    }
-
-    fn surges(&self) -> impl Iterator<Item = Surge> {
-        let last = self.sample.activity.last_jobs.current().into_iter();
-        last.flat_map(|last| last.types.values().chain([&last.all])).filter_map(|of| of.surge)
-    }
-
-    /// Whether many jobs have failed, and only a longer look can show how many succeed.
-    pub(in crate::diagnosis) fn awaits_successes(&self) -> bool {
-        self.surges().any(|surge| surge.is_too_early)
-    }
-
-    /// Whether failures count only because too few successes were seen. At a job a second, 5 s may show none by chance.
-    pub(in crate::diagnosis) fn may_show_successes(&self) -> bool {
-        self.sample.activity.seen_ends.is_some()
-            && self.surges().any(|surge| surge.failed_share >= Some(PROBABLE_SHARE) && !surge.stands_out)
-    }
-
-    /// On an application's table, pgwake's worker reports only its own part.
-    pub(in crate::diagnosis) fn are_ends_reported(&self) -> bool {
-        !self.sample.ways.is_foreign && !self.reports_no_workers() && self.sample.flow.failed.is_current()
-    }
-
-    /// Why it means nothing if no failures were found.
-    pub(in crate::diagnosis) fn why_failures_are_unseen(&self) -> Option<Trouble> {
-        let activity = &self.sample.activity;
-        if self.awaits_successes() {
-            return Some(Trouble::Skipped("a short look can't tell".to_owned()));
-        }
-        if !activity.last_jobs.is_unread() {
-            return activity.last_jobs.trouble().cloned();
-        }
-        let is_missed = (self.sample.ways.is_foreign || self.reports_no_workers())
-            && activity.why_attempts_missed().is_some();
-        if (self.sample.flow.failed.is_current() || activity.seen_ends.is_some()) && !is_missed {
-            return None;
-        }
-        if activity.attempts.is_unread() {
-            return Some(Trouble::NotApplicable("the table doesn't say how attempts ended".to_owned()));
-        }
-        activity.attempts.trouble().cloned()
     }
 
     /// Whether other jobs of this type succeed, as far as the table can show.
@@ -251,6 +87,178 @@ impl<'a> Facts<'a> {
         let lacks_jobs = activity.pace.as_ref().is_some_and(|pace| pace.lacks_jobs);
         is_cut && is_recorded || activity.successes.untyped.is_some() || lacks_jobs && !is_recorded
     }
+}
+
+/// Whether most ready jobs of a type have failed, and that warns. In a table without a due time, they keep their age.
+pub(in crate::diagnosis) fn keeps_failing_in_line(facts: Facts<'_>, of: &TypeCount) -> bool {
+    let warns = |job_type| facts.failures_of(job_type).is_some_and(|it| it.weight >= Weight::Failing);
+    facts.sample.ways.is_hand_written
+        && of.retrying * 2 > of.jobs
+        && (warns(Some(&of.job_type)) || warns(None))
+}
+
+pub(in crate::diagnosis) fn read_ago_s(facts: Facts<'_>) -> f64 {
+    facts.sample.activity.last_jobs.at().map_or(0.0, |at| (facts.sample.taken_at - at).as_seconds_f64())
+}
+
+pub(in crate::diagnosis) fn most_failing_type<'a>(facts: Facts<'a>) -> Option<&'a str> {
+    let types = facts.sample.activity.attempts.current()?.types.iter();
+    Some(&types.max_by_key(|of| of.outcomes.last_minute.failed)?.job_type)
+}
+
+/// The most common error. A rare type has none among the newest attempts.
+pub(in crate::diagnosis) fn usual_error(facts: Facts<'_>, job_type: Option<&str>) -> Option<String> {
+    if let Some(error) = facts.outcomes(job_type).and_then(|of| of.error.clone()) {
+        return Some(error);
+    }
+    let causes = facts.backlog?.causes.value()?.causes.iter();
+    let own = causes.filter(|cause| {
+        !cause.cause.is_empty()
+            && !cause.is_given_up()
+            && job_type.is_none_or(|name| cause.job_type == name)
+    });
+    Some(own.max_by_key(|cause| cause.newest())?.cause.clone())
+}
+
+fn describe_failures<'a>(facts: Facts<'a>, work: &WorkRecord) -> Option<Failures<'a>> {
+    let weight = work.weight_of_failures()?;
+    let of_last_minutes = WorkRecord {
+        deaths_in_a_row: None,
+        death_share_of_hour: None,
+        deaths_without_success: 0,
+        ..work.clone()
+    };
+    if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight)
+        && let Some(deaths) = describe_deaths(facts, work, weight)
+    {
+        return Some(deaths);
+    }
+    let work = &of_last_minutes;
+    let last = facts.sample.activity.last_jobs.current()?;
+    if let Some(name) = &work.named_queue {
+        let (name, of) = last.named_queues.get_key_value(name)?;
+        let mut found = describe_share(None, weight, of, last);
+        found.evidence = format!("in the queue {name}, {}", found.evidence);
+        found.since_s += read_ago_s(facts);
+        return Some(Failures { named_queue: Some(name), ..found });
+    }
+    let (job_type, of) = match &work.job_type {
+        Some(name) => last.types.get_key_value(name).map(|(name, of)| (Some(name.as_str()), of))?,
+        None => (None, &last.all),
+    };
+    let by_share = WorkRecord { probable_failed_share: None, ..work.clone() }.weight_of_failures();
+    let mut found = match of.surge {
+        Some(surge) if by_share < Some(weight) => describe_surge(job_type, weight, surge, last),
+        _ => describe_share(job_type, weight, of, last),
+    };
+    found.since_s += read_ago_s(facts);
+    Some(found)
+}
+
+fn describe_deaths<'a>(facts: Facts<'a>, work: &WorkRecord, weight: Weight) -> Option<Failures<'a>> {
+    let Some(name) = &work.job_type else {
+        return Some(describe_loss(facts, None, spread_deaths(facts)?, weight));
+    };
+    if work.deaths_without_success >= LAST_JOBS {
+        return describe_deaths_without_success(facts, name, weight);
+    }
+    let record = facts.record_of(name)?;
+    let job_type = Some(record.job_type.as_str());
+    let Some(deaths) = facts.deaths_in_a_row(record).filter(|deaths| deaths.jobs >= DEATHS_IN_A_ROW) else {
+        return Some(describe_loss(facts, job_type, steady_deaths(facts, record)?, weight));
+    };
+    let mut evidence = format!("the last {} {}jobs failed for good", count(deaths.jobs), kind(job_type));
+    if let Some(at) = record.last_success {
+        evidence += &format!(", last success {}", ago(facts.ago_s(at)));
+    }
+    Some(Failures { evidence, does_none_succeed: true, ..describe_loss(facts, job_type, deaths, weight) })
+}
+
+fn describe_deaths_without_success<'a>(
+    facts: Facts<'a>,
+    job_type: &str,
+    weight: Weight,
+) -> Option<Failures<'a>> {
+    let (name, of) = facts.sample.activity.last_jobs.current()?.types.get_key_value(job_type)?;
+    let JobShare { failed, since_s, .. } = of.without_any_success?;
+    Some(Failures {
+        job_type: Some(name),
+        named_queue: None,
+        weight,
+        evidence: format!(
+            "{} {}jobs failed for good, and none is known to have succeeded",
+            count(failed),
+            kind(Some(name))
+        ),
+        since_s: since_s + read_ago_s(facts),
+        or_earlier: true,
+        does_none_succeed: false,
+        is_by_record: true,
+    })
+}
+
+fn describe_loss<'a>(
+    facts: Facts<'a>,
+    job_type: Option<&'a str>,
+    deaths: Deaths,
+    weight: Weight,
+) -> Failures<'a> {
+    let all = count(deaths.jobs + deaths.successes);
+    Failures {
+        job_type,
+        named_queue: None,
+        weight,
+        evidence: format!(
+            "{} of the last {all} {}jobs failed for good",
+            count(deaths.jobs),
+            kind(job_type)
+        ),
+        since_s: facts.ago_s(deaths.since),
+        or_earlier: deaths.or_earlier,
+        does_none_succeed: false,
+        is_by_record: true,
+    }
+}
+
+fn surges(facts: Facts<'_>) -> impl Iterator<Item = Surge> {
+    let last = facts.sample.activity.last_jobs.current().into_iter();
+    last.flat_map(|last| last.types.values().chain([&last.all])).filter_map(|of| of.surge)
+}
+
+/// Whether many jobs have failed, and only a longer look can show how many succeed.
+pub(in crate::diagnosis) fn awaits_successes(facts: Facts<'_>) -> bool {
+    surges(facts).any(|surge| surge.is_too_early)
+}
+
+/// Whether failures count only because too few successes were seen. At a job a second, 5 s may show none by chance.
+pub(in crate::diagnosis) fn may_show_successes(facts: Facts<'_>) -> bool {
+    facts.sample.activity.seen_ends.is_some()
+        && surges(facts).any(|surge| surge.failed_share >= Some(PROBABLE_SHARE) && !surge.stands_out)
+}
+
+/// On an application's table, pgwake's worker reports only its own part.
+pub(in crate::diagnosis) fn are_ends_reported(facts: Facts<'_>) -> bool {
+    !facts.sample.ways.is_foreign && !facts.reports_no_workers() && facts.sample.flow.failed.is_current()
+}
+
+/// Why it means nothing if no failures were found.
+pub(in crate::diagnosis) fn why_failures_are_unseen(facts: Facts<'_>) -> Option<Trouble> {
+    let activity = &facts.sample.activity;
+    if awaits_successes(facts) {
+        return Some(Trouble::Skipped("a short look can't tell".to_owned()));
+    }
+    if !activity.last_jobs.is_unread() {
+        return activity.last_jobs.trouble().cloned();
+    }
+    let is_missed = (facts.sample.ways.is_foreign || facts.reports_no_workers())
+        && activity.why_attempts_missed().is_some();
+    if (facts.sample.flow.failed.is_current() || activity.seen_ends.is_some()) && !is_missed {
+        return None;
+    }
+    if activity.attempts.is_unread() {
+        return Some(Trouble::NotApplicable("the table doesn't say how attempts ended".to_owned()));
+    }
+    activity.attempts.trouble().cloned()
 }
 
 fn describe_share<'a>(

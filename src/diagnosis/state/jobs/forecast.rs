@@ -1,80 +1,81 @@
 //! Which way a backlog goes, and when it will be gone.
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::type_flow::outflow;
 use crate::diagnosis::state::series::Rates;
 use crate::model::Quality;
 use crate::model::constants::{GROWTH_JOBS, RATE_NOISE, SMALLEST_BACKLOG, WORKED_OFF_WITHIN_S};
 
 impl Facts<'_> {
-    /// `empty in ~3m`. `None` unless the backlog shrinks.
-    pub(in crate::diagnosis) fn forecast(&self) -> Option<String> {
-        let seconds = self.empty_in_s()?;
-        let ready = &self.sample.counts.ready;
-        let is_by_flow = ready.quality() != Quality::Exact;
-        Some(match (ready.is_bound(), is_by_flow && self.sample.flow.done.is_bound()) {
-            (true, true) => "shrinks".to_owned(),
-            (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
-            (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
-        })
-    }
-
-    /// By the last seconds, or by the last minutes. A few new jobs between two slow runs don't end that.
-    pub(in crate::diagnosis) fn is_backlog_shrinking(&self) -> bool {
-        let grows = self.trend.ready_growth >= Some(GROWTH_JOBS);
-        self.empty_in_s().is_some()
-            || self.backlog_lasts_s().is_some() && !grows && self.standstill().is_none()
-    }
-
     /// Seconds until the backlog is gone. A lower bound of the count promises nothing.
     pub(in crate::diagnosis) fn worked_off_in_s(&self) -> Option<f64> {
-        if self.sample.counts.ready.is_bound() { None } else { self.backlog_lasts_s() }
+        if self.sample.counts.ready.is_bound() { None } else { backlog_lasts_s(*self) }
     }
+}
 
-    /// The page and the forecast both go by this.
-    fn backlog_lasts_s(&self) -> Option<f64> {
-        let ready = &self.sample.counts.ready;
-        if ready.quality() == Quality::Exact {
-            return Some(self.awaited_ready()? as f64 / self.sample.activity.pace.as_ref()?.shrinks_by?);
-        }
-        // Two estimates can't be compared, so only the flow shows a trend. In a large table, that's an average over a long
-        // time, which outlasts the workers.
-        if self.sample.survey.is_some() && self.standstill().is_some() {
-            return None;
-        }
-        let by_now = surplus(self.trend.now)?;
-        // The longer average may be from before the backlog, when little was done.
-        let rate = if self.trend.is_long { surplus(self.trend.longer).unwrap_or(by_now) } else { by_now };
-        Some(*ready.current()? as f64 / rate)
-    }
+/// `empty in ~3m`. `None` unless the backlog shrinks.
+pub(in crate::diagnosis) fn forecast(facts: Facts<'_>) -> Option<String> {
+    let seconds = empty_in_s(facts)?;
+    let ready = &facts.sample.counts.ready;
+    let is_by_flow = ready.quality() != Quality::Exact;
+    Some(match (ready.is_bound(), is_by_flow && facts.sample.flow.done.is_bound()) {
+        (true, true) => "shrinks".to_owned(),
+        (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
+        (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
+    })
+}
 
-    /// The rate is one of minutes, so that the page stays steady. A forecast ends as soon as the backlog stands or grows.
-    pub(in crate::diagnosis) fn empty_in_s(&self) -> Option<f64> {
-        let is_backlog = self.oldest() > self.shortest_patience(None);
-        let stays =
-            is_backlog && !self.trend.has_shrunk && self.sample.counts.ready.quality() == Quality::Exact;
-        let has_rates = self.trend.now.done.is_some() && self.trend.now.arrived.is_some();
-        if stays
-            || has_rates && surplus(self.trend.now).is_none()
-            || self.trend.ready_growth.is_some_and(|growth| growth > 0.0)
-        {
-            return None;
-        }
-        self.backlog_lasts_s()
+/// By the last seconds, or by the last minutes. A few new jobs between two slow runs don't end that.
+pub(in crate::diagnosis) fn is_backlog_shrinking(facts: Facts<'_>) -> bool {
+    let grows = facts.trend.ready_growth >= Some(GROWTH_JOBS);
+    empty_in_s(facts).is_some()
+        || backlog_lasts_s(facts).is_some() && !grows && facts.standstill().is_none()
+}
+
+/// The page and the forecast both go by this.
+fn backlog_lasts_s(facts: Facts<'_>) -> Option<f64> {
+    let ready = &facts.sample.counts.ready;
+    if ready.quality() == Quality::Exact {
+        return Some(facts.awaited_ready()? as f64 / facts.sample.activity.pace.as_ref()?.shrinks_by?);
     }
+    // Two estimates can't be compared, so only the flow shows a trend. In a large table, that's an average over a long
+    // time, which outlasts the workers.
+    if facts.sample.survey.is_some() && facts.standstill().is_some() {
+        return None;
+    }
+    let by_now = surplus(facts.trend.now)?;
+    // The longer average may be from before the backlog, when little was done.
+    let rate = if facts.trend.is_long { surplus(facts.trend.longer).unwrap_or(by_now) } else { by_now };
+    Some(*ready.current()? as f64 / rate)
+}
+
+/// The rate is one of minutes, so that the page stays steady. A forecast ends as soon as the backlog stands or grows.
+pub(in crate::diagnosis) fn empty_in_s(facts: Facts<'_>) -> Option<f64> {
+    let is_backlog = facts.oldest() > facts.shortest_patience(None);
+    let stays =
+        is_backlog && !facts.trend.has_shrunk && facts.sample.counts.ready.quality() == Quality::Exact;
+    let has_rates = facts.trend.now.done.is_some() && facts.trend.now.arrived.is_some();
+    if stays
+        || has_rates && surplus(facts.trend.now).is_none()
+        || facts.trend.ready_growth.is_some_and(|growth| growth > 0.0)
+    {
+        return None;
+    }
+    backlog_lasts_s(facts)
 }
 
 /// `catching up, empty in ~4m`, or `growing`. `None` for a few jobs without a forecast.
 pub(in crate::diagnosis) fn direction(facts: Facts<'_>) -> Option<String> {
-    if let Some((seconds, end)) = facts.empty_in_s().zip(facts.forecast()) {
+    if let Some((seconds, end)) = empty_in_s(facts).zip(forecast(facts)) {
         return Some(format!("{}, {end}", word_for_shrinking(seconds)));
     }
     if facts.awaited_ready() < Some(SMALLEST_BACKLOG) {
         return None;
     }
-    if facts.is_backlog_shrinking() || facts.trend.has_shrunk && facts.standstill().is_none() {
+    if is_backlog_shrinking(facts) || facts.trend.has_shrunk && facts.standstill().is_none() {
         return Some("shrinking".to_owned());
     }
-    let outflow = facts.outflow().filter(|_| !facts.sample.flow.done.is_bound());
+    let outflow = outflow(facts).filter(|_| !facts.sample.flow.done.is_bound());
     let by_rates =
         facts.inflow().zip(outflow).map(|(inflow, outflow)| inflow - outflow * (1.0 + RATE_NOISE));
     let word = match facts.trend.ready_growth.or(by_rates) {

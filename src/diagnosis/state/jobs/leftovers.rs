@@ -1,6 +1,7 @@
 //! Tells the rows that nobody waits for from the rest. They're no evidence for any other finding.
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::row_locks::oldest_beside_held_rows;
 use crate::model::constants::{FORGOTTEN_AFTER, WAITS_S};
 use crate::model::{Lease, OvertakenJob};
 
@@ -8,57 +9,20 @@ impl<'a> Facts<'a> {
     /// Seconds that a ready job is known to have waited, unless it's a leftover or a worker holds its row. It proves no
     /// absence: see [`Facts::blind_spot`].
     pub(in crate::diagnosis) fn oldest(&self) -> f64 {
-        let oldest_s = self.oldest_beside_leftovers();
-        self.oldest_beside_held_rows().map_or(oldest_s, |seconds| seconds.clamp(0.0, oldest_s.max(0.0)))
-    }
-
-    fn oldest_beside_leftovers(&self) -> f64 {
-        let Some(line) = &self.sample.activity.line else {
-            return self.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
-        };
-        let next = line.overtaken.get(self.leftover_jobs().len());
-        next.map(|job| self.waited_s(job)).or(line.others_s).unwrap_or(0.0)
-    }
-
-    /// Whether all ready jobs are leftovers.
-    pub(in crate::diagnosis) fn has_only_leftovers(&self) -> bool {
-        !self.leftover_jobs().is_empty() && self.oldest() <= 0.0
+        let oldest_s = oldest_beside_leftovers(*self);
+        oldest_beside_held_rows(*self).map_or(oldest_s, |seconds| seconds.clamp(0.0, oldest_s.max(0.0)))
     }
 
     /// The late jobs that later work has overtaken, longest wait first.
     pub(in crate::diagnosis) fn leftover_jobs(&self) -> &'a [OvertakenJob] {
         let Some(line) = &self.sample.activity.line else { return &[] };
-        let has_reason = self.are_jobs_held_back();
+        let has_reason = are_jobs_held_back(*self);
         let is_leftover = |job: &&OvertakenJob| {
-            self.is_late(job)
+            is_late(*self, job)
                 && self.sample.locker_of(&job.id).is_none()
                 && (!has_reason || self.sample.taken_at - job.due > FORGOTTEN_AFTER)
         };
         &line.overtaken[..line.overtaken.iter().take_while(is_leftover).count()]
-    }
-
-    /// Jobs behind a lock or a key are no leftovers. They have a finding of their own, and a locked row may be running.
-    pub(in crate::diagnosis) fn are_jobs_held_back(&self) -> bool {
-        let held = self.sample.activity.held_back.current();
-        held.is_some_and(|held| held.blocked.iter().any(|group| group.are_ready))
-            || self.own_row_locks() > 0
-            || self.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some())
-    }
-
-    fn waited_s(&self, job: &OvertakenJob) -> f64 {
-        (self.sample.taken_at - job.due).as_seconds_f64()
-    }
-
-    /// Its type isn't read. It may be any that has a job of this age.
-    fn is_late(&self, job: &OvertakenJob) -> bool {
-        let waited_s = self.waited_s(job);
-        if !self.has_type_limits() {
-            return waited_s > self.wait_limit(None);
-        }
-        let Some(backlog) = self.backlog else { return false };
-        let then_s = (backlog.taken_at - job.due).as_seconds_f64();
-        let mut types = self.ready_types().filter(|of| of.edge >= Some(then_s - WAITS_S));
-        then_s > WAITS_S && types.all(|of| waited_s > self.wait_limit(Some(&of.job_type)))
     }
 
     /// Whether every time in the lease's row is older than a week.
@@ -70,4 +34,41 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn forgotten_leases(&self) -> Vec<&'a Lease> {
         self.leases().iter().filter(|lease| self.is_forgotten(lease)).collect()
     }
+
+    /// Whether all ready jobs are leftovers.
+    pub(in crate::diagnosis) fn has_only_leftovers(&self) -> bool {
+        !self.leftover_jobs().is_empty() && self.oldest() <= 0.0
+    }
+}
+
+fn oldest_beside_leftovers(facts: Facts<'_>) -> f64 {
+    let Some(line) = &facts.sample.activity.line else {
+        return facts.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
+    };
+    let next = line.overtaken.get(facts.leftover_jobs().len());
+    next.map(|job| waited_s(facts, job)).or(line.others_s).unwrap_or(0.0)
+}
+
+/// Jobs behind a lock or a key are no leftovers. They have a finding of their own, and a locked row may be running.
+pub(in crate::diagnosis) fn are_jobs_held_back(facts: Facts<'_>) -> bool {
+    let held = facts.sample.activity.held_back.current();
+    held.is_some_and(|held| held.blocked.iter().any(|group| group.are_ready))
+        || facts.own_row_locks() > 0
+        || facts.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some())
+}
+
+fn waited_s(facts: Facts<'_>, job: &OvertakenJob) -> f64 {
+    (facts.sample.taken_at - job.due).as_seconds_f64()
+}
+
+/// Its type isn't read. It may be any that has a job of this age.
+fn is_late(facts: Facts<'_>, job: &OvertakenJob) -> bool {
+    let waited_s = waited_s(facts, job);
+    if !facts.has_type_limits() {
+        return waited_s > facts.wait_limit(None);
+    }
+    let Some(backlog) = facts.backlog else { return false };
+    let then_s = (backlog.taken_at - job.due).as_seconds_f64();
+    let mut types = facts.ready_types().filter(|of| of.edge >= Some(then_s - WAITS_S));
+    then_s > WAITS_S && types.all(|of| waited_s > facts.wait_limit(Some(&of.job_type)))
 }

@@ -12,60 +12,16 @@ pub(in crate::diagnosis) struct AwaitedSession<'a> {
 }
 
 impl<'a> Facts<'a> {
-    /// Whether this lock may be a worker's lease, as it is where a table has no running state.
-    pub(in crate::diagnosis) fn may_be_lease(&self, locker: &RowLocker) -> bool {
-        let holds_by_lock = self.sample.row_locks.is_some()
-            || matches!(self.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)));
-        let is_stranger = self.sample.ways.only_drain_locks_rows && locker.held.is_none();
-        holds_by_lock && !is_stranger && locker.prepared.is_none()
-    }
-
-    /// How long a worker may keep the lock on a job of this type, or on one of any.
-    fn lock_limit_of(&self, job_type: Option<&str>) -> f64 {
-        let own = self.sample.ways.limit(job_type, |limits| limits.longest_run_s);
-        own.unwrap_or(STOPPED_AFTER_S.max(self.wait_limit(job_type)))
-    }
-
-    /// The longest of a limit for its jobs. If their types weren't read, they may be of any type that waits.
-    fn longest_limit(&self, locker: &RowLocker, limit_of: impl Fn(Option<&str>) -> f64) -> f64 {
-        let mut limits = Vec::new();
-        match &locker.held {
-            Some(held) => limits.extend(held.jobs.iter().map(|job| limit_of(Some(&job.job_type)))),
-            None => limits.extend(self.ready_types().map(|of| limit_of(Some(&of.job_type)))),
-        }
-        limits.into_iter().max_by(f64::total_cmp).unwrap_or(limit_of(None))
-    }
-
-    fn lock_limit(&self, locker: &RowLocker) -> f64 {
-        self.longest_limit(locker, |job_type| self.lock_limit_of(job_type))
-    }
-
-    /// Whether it holds a job that was late when it began, and no job has ended within the limit of its lock. A relay that
-    /// times out and rolls back always has a young transaction.
-    fn is_late_without_work(&self, locker: &RowLocker) -> bool {
-        let Some(waited_s) = locker.held.as_ref().and_then(|held| held.waited_s) else { return false };
-        let wait_limit_s = self.longest_limit(locker, |job_type| self.wait_limit(job_type));
-        let was_late = waited_s - locker.seconds.unwrap_or(0.0) > wait_limit_s;
-        was_late && self.quiet_s().is_none_or(|quiet_s| quiet_s > self.lock_limit(locker))
-    }
-
-    /// Whether this may be a worker whose job still has time. If its age is hidden, the oldest job's stands in.
-    pub(in crate::diagnosis) fn is_in_time(&self, locker: &RowLocker) -> bool {
-        let oldest_s = self.sample.vitals.oldest_ready.current().copied().flatten();
-        let held_s = locker.seconds.or(oldest_s).unwrap_or(0.0);
-        self.may_be_lease(locker) && held_s <= self.lock_limit(locker)
-    }
-
     /// The ready jobs that only look so, because workers hold them. None count once a holder has overrun or failed.
     pub(in crate::diagnosis) fn rows_at_work(&self) -> u64 {
         let Some(locks) = &self.sample.row_locks else { return 0 };
         let mut holders = self.sample.row_lockers().filter(|locker| locker.rows > 0);
-        if locks.is_taken_again || !holders.all(|locker| self.is_in_time(locker)) {
+        if locks.is_taken_again || !holders.all(|locker| is_in_time(*self, locker)) {
             return 0;
         }
         self.sample
             .row_lockers()
-            .filter(|locker| !self.is_late_without_work(locker))
+            .filter(|locker| !is_late_without_work(*self, locker))
             .map(|locker| locker.rows)
             .sum()
     }
@@ -83,23 +39,6 @@ impl<'a> Facts<'a> {
         let goes_on = unseen_s <= (JUST_NOW_S * 2.0).max(usual_gap_s * 4.0);
         let is_lasting = job.times >= 3 && self.ago_s(job.since) >= JUST_NOW_S;
         (is_lasting && still_waits && goes_on).then_some(job)
-    }
-
-    /// The longest wait of a job that isn't among the [`Facts::rows_at_work`]. `None` if none is, or that wait is unknown.
-    pub(super) fn oldest_beside_held_rows(&self) -> Option<f64> {
-        let held = self.rows_at_work();
-        if held == 0 {
-            return None;
-        }
-        let mut free_s = self.sample.row_lockers().find_map(|locker| locker.held.as_ref()?.free_waited_s);
-        for locker in self.sample.row_lockers().filter(|locker| self.is_late_without_work(locker)) {
-            let waited_s = locker.held.as_ref().and_then(|held| held.waited_s);
-            if waited_s > free_s {
-                free_s = waited_s;
-            }
-        }
-        let are_all_held = self.sample.counts.ready.exact_value().is_some_and(|ready| *ready <= held);
-        free_s.or(are_all_held.then_some(0.0))
     }
 
     /// The session that keeps workers waiting. Whoever waits for the locker of a due job is taken for a worker.
@@ -121,6 +60,67 @@ impl<'a> Facts<'a> {
         }
         None
     }
+}
+
+/// Whether this lock may be a worker's lease, as it is where a table has no running state.
+pub(in crate::diagnosis) fn may_be_lease(facts: Facts<'_>, locker: &RowLocker) -> bool {
+    let holds_by_lock = facts.sample.row_locks.is_some()
+        || matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)));
+    let is_stranger = facts.sample.ways.only_drain_locks_rows && locker.held.is_none();
+    holds_by_lock && !is_stranger && locker.prepared.is_none()
+}
+
+/// How long a worker may keep the lock on a job of this type, or on one of any.
+fn lock_limit_of(facts: Facts<'_>, job_type: Option<&str>) -> f64 {
+    let own = facts.sample.ways.limit(job_type, |limits| limits.longest_run_s);
+    own.unwrap_or(STOPPED_AFTER_S.max(facts.wait_limit(job_type)))
+}
+
+/// The longest of a limit for its jobs. If their types weren't read, they may be of any type that waits.
+fn longest_limit(facts: Facts<'_>, locker: &RowLocker, limit_of: impl Fn(Option<&str>) -> f64) -> f64 {
+    let mut limits = Vec::new();
+    match &locker.held {
+        Some(held) => limits.extend(held.jobs.iter().map(|job| limit_of(Some(&job.job_type)))),
+        None => limits.extend(facts.ready_types().map(|of| limit_of(Some(&of.job_type)))),
+    }
+    limits.into_iter().max_by(f64::total_cmp).unwrap_or(limit_of(None))
+}
+
+fn lock_limit(facts: Facts<'_>, locker: &RowLocker) -> f64 {
+    longest_limit(facts, locker, |job_type| lock_limit_of(facts, job_type))
+}
+
+/// Whether it holds a job that was late when it began, and no job has ended within the limit of its lock. A relay that
+/// times out and rolls back always has a young transaction.
+fn is_late_without_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
+    let Some(waited_s) = locker.held.as_ref().and_then(|held| held.waited_s) else { return false };
+    let wait_limit_s = longest_limit(facts, locker, |job_type| facts.wait_limit(job_type));
+    let was_late = waited_s - locker.seconds.unwrap_or(0.0) > wait_limit_s;
+    was_late && facts.quiet_s().is_none_or(|quiet_s| quiet_s > lock_limit(facts, locker))
+}
+
+/// Whether this may be a worker whose job still has time. If its age is hidden, the oldest job's stands in.
+pub(in crate::diagnosis) fn is_in_time(facts: Facts<'_>, locker: &RowLocker) -> bool {
+    let oldest_s = facts.sample.vitals.oldest_ready.current().copied().flatten();
+    let held_s = locker.seconds.or(oldest_s).unwrap_or(0.0);
+    may_be_lease(facts, locker) && held_s <= lock_limit(facts, locker)
+}
+
+/// The longest wait of a job that isn't among the [`Facts::rows_at_work`]. `None` if none is, or that wait is unknown.
+pub(super) fn oldest_beside_held_rows(facts: Facts<'_>) -> Option<f64> {
+    let held = facts.rows_at_work();
+    if held == 0 {
+        return None;
+    }
+    let mut free_s = facts.sample.row_lockers().find_map(|locker| locker.held.as_ref()?.free_waited_s);
+    for locker in facts.sample.row_lockers().filter(|locker| is_late_without_work(facts, locker)) {
+        let waited_s = locker.held.as_ref().and_then(|held| held.waited_s);
+        if waited_s > free_s {
+            free_s = waited_s;
+        }
+    }
+    let are_all_held = facts.sample.counts.ready.exact_value().is_some_and(|ready| *ready <= held);
+    free_s.or(are_all_held.then_some(0.0))
 }
 
 /// The head of the line in which this session waits. `None` if it doesn't wait, or in a deadlock.

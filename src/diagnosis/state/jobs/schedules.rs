@@ -29,63 +29,65 @@ impl Facts<'_> {
     /// The worst first.
     pub(in crate::diagnosis) fn schedules(&self) -> Vec<Schedule> {
         let all = self.sample.activity.recurring.value().map_or(&[][..], |all| all);
-        let mut found: Vec<Schedule> =
-            all.iter().map(|job| Schedule { job: job.clone(), timing: self.timing_of(job, all) }).collect();
+        let mut found: Vec<Schedule> = all
+            .iter()
+            .map(|job| Schedule { job: job.clone(), timing: timing_of(*self, job, all) })
+            .collect();
         found.sort_by_key(|of| (of.timing.min(Timing::OnTime), of.job.result != Some(RunResult::Failed)));
         found
     }
+}
 
-    fn timing_of(&self, job: &Recurring, all: &[Recurring]) -> Timing {
-        if self.may_be_paused(job.job_type.as_deref().unwrap_or("")) {
-            return Timing::Paused;
-        }
-        let is_current = self.sample.activity.recurring.is_current() || !job.is_stated;
-        let Some(due) = job.next_run.filter(|_| is_current) else { return Timing::Unknown };
-        if job.is_halted {
-            return Timing::Missed;
-        }
-        let read_at = self.sample.activity.recurring.at().unwrap_or(self.sample.taken_at);
-        let late_s = (read_at - due).as_seconds_f64() - job.leeway_s.unwrap_or(0.0);
-        if job.lacks_scheduler && late_s > SCHEDULER_LATE_S && !self.has_own_expectation(job) {
-            return Timing::Missed;
-        }
-        // Other findings are about a job that waits.
-        if late_s <= self.fair_time_s(job) || job.result == Some(RunResult::Waiting) {
-            return Timing::OnTime;
-        }
-        if !job.is_stated {
-            let has_missed_turns = job.gap_s.is_some_and(|gap_s| late_s > gap_s * (MISSED_TURNS - 1.0));
-            let is_running = job.result == Some(RunResult::Running);
-            return if has_missed_turns && !is_running { Timing::Absent } else { Timing::OnTime };
-        }
-        let is_hung = job.result == Some(RunResult::Running);
-        let has_scheduler_stopped = job.is_stored && !has_any_run_since(all, due);
-        let may_be_removed = late_s > FAILURES_ARE_OLD_S && !is_hung && !has_scheduler_stopped;
-        if may_be_removed || self.has_own_expectation(job) { Timing::Absent } else { Timing::Missed }
+fn timing_of(facts: Facts<'_>, job: &Recurring, all: &[Recurring]) -> Timing {
+    if facts.may_be_paused(job.job_type.as_deref().unwrap_or("")) {
+        return Timing::Paused;
     }
+    let is_current = facts.sample.activity.recurring.is_current() || !job.is_stated;
+    let Some(due) = job.next_run.filter(|_| is_current) else { return Timing::Unknown };
+    if job.is_halted {
+        return Timing::Missed;
+    }
+    let read_at = facts.sample.activity.recurring.at().unwrap_or(facts.sample.taken_at);
+    let late_s = (read_at - due).as_seconds_f64() - job.leeway_s.unwrap_or(0.0);
+    if job.lacks_scheduler && late_s > SCHEDULER_LATE_S && !has_own_expectation(facts, job) {
+        return Timing::Missed;
+    }
+    // Other findings are about a job that waits.
+    if late_s <= fair_time_s(facts, job) || job.result == Some(RunResult::Waiting) {
+        return Timing::OnTime;
+    }
+    if !job.is_stated {
+        let has_missed_turns = job.gap_s.is_some_and(|gap_s| late_s > gap_s * (MISSED_TURNS - 1.0));
+        let is_running = job.result == Some(RunResult::Running);
+        return if has_missed_turns && !is_running { Timing::Absent } else { Timing::OnTime };
+    }
+    let is_hung = job.result == Some(RunResult::Running);
+    let has_scheduler_stopped = job.is_stored && !has_any_run_since(all, due);
+    let may_be_removed = late_s > FAILURES_ARE_OLD_S && !is_hung && !has_scheduler_stopped;
+    if may_be_removed || has_own_expectation(facts, job) { Timing::Absent } else { Timing::Missed }
+}
 
-    /// For how long a job may be due without a sign of its run.
-    fn fair_time_s(&self, job: &Recurring) -> f64 {
-        let job_type = job.job_type.as_deref();
-        let record = job_type.and_then(|name| self.sample.activity.past.value()?.of_type(name));
-        let usual_s = record.and_then(|record| record.usual_run_s);
-        if job.result == Some(RunResult::Running) {
-            let by_past_s = usual_s.map_or(0.0, |seconds| seconds * FAR_LONGER).max(WITHOUT_PAST_S);
-            return self.run_limit(job_type.unwrap_or("")).unwrap_or(by_past_s);
-        }
-        match job.gap_s {
-            Some(gap_s) => gap_s.min(SCHEDULER_LATE_S),
-            None => self.wait_limit(job_type).max(SCHEDULER_LATE_S),
-        }
+/// For how long a job may be due without a sign of its run.
+fn fair_time_s(facts: Facts<'_>, job: &Recurring) -> f64 {
+    let job_type = job.job_type.as_deref();
+    let record = job_type.and_then(|name| facts.sample.activity.past.value()?.of_type(name));
+    let usual_s = record.and_then(|record| record.usual_run_s);
+    if job.result == Some(RunResult::Running) {
+        let by_past_s = usual_s.map_or(0.0, |seconds| seconds * FAR_LONGER).max(WITHOUT_PAST_S);
+        return facts.run_limit(job_type.unwrap_or("")).unwrap_or(by_past_s);
     }
+    match job.gap_s {
+        Some(gap_s) => gap_s.min(SCHEDULER_LATE_S),
+        None => facts.wait_limit(job_type).max(SCHEDULER_LATE_S),
+    }
+}
 
-    /// The user's `expect_every` has the last word.
-    fn has_own_expectation(&self, job: &Recurring) -> bool {
-        let mut limits = self.sample.ways.limits.iter();
-        limits.any(|own| {
-            own.expect_every_s.is_some() && own.job_type.is_some() && own.covers(job.job_type.as_deref())
-        })
-    }
+/// The user's `expect_every` has the last word.
+fn has_own_expectation(facts: Facts<'_>, job: &Recurring) -> bool {
+    let mut limits = facts.sample.ways.limits.iter();
+    limits.any(|own| {
+        own.expect_every_s.is_some() && own.job_type.is_some() && own.covers(job.job_type.as_deref())
+    })
 }
 
 fn has_any_run_since(all: &[Recurring], due: DateTime<Utc>) -> bool {
@@ -121,7 +123,7 @@ mod tests {
         let mut sample = Sample::empty("jobs", NOW);
         let all = [job, other];
         sample.activity.recurring = Reading::exact(all.to_vec().into(), NOW);
-        Facts::new(&sample, None, &Thresholds::default(), 30.0).timing_of(&all[0], &all)
+        timing_of(Facts::new(&sample, None, &Thresholds::default(), 30.0), &all[0], &all)
     }
 
     #[test]

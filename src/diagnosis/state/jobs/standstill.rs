@@ -42,26 +42,7 @@ impl<'a> Facts<'a> {
 
     /// A standstill of the jobs that could start.
     pub(in crate::diagnosis) fn standstill(&self) -> Option<Standstill> {
-        self.standstill_of(self.oldest_free())
-    }
-
-    /// A standstill while a job has been due for `waited` seconds.
-    pub(in crate::diagnosis) fn standstill_of(&self, waited: f64) -> Option<Standstill> {
-        let pause = self.unusual_pause(waited)?;
-        if self.is_blocked() { None } else { Some(pause) }
-    }
-
-    /// The same, even if a lock explains it.
-    pub(in crate::diagnosis) fn unusual_pause(&self, waited: f64) -> Option<Standstill> {
-        let pace = self.sample.activity.pace.as_ref()?;
-        let seconds = self.quiet_s().map_or(waited, |quiet| quiet.min(waited));
-        let job_type = self.lateness().job_type;
-        let patience = self.patience_of_latest(pace.longest_pause_s).max(self.poll_patience(job_type));
-        let known_s =
-            pace.known_since.map_or(seconds, |since| (self.sample.taken_at - since).as_seconds_f64());
-        let is_proven = known_s.min(seconds) >= patience;
-        let seconds = if is_proven { seconds.min(known_s) } else { seconds };
-        (seconds >= patience).then_some(Standstill { seconds, is_proven })
+        standstill_of(*self, self.oldest_free())
     }
 
     /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
@@ -83,10 +64,28 @@ impl<'a> Facts<'a> {
             "if workers for {name} start only now and then, set on_demand and oldest_ready under [limits.QUEUE]"
         ))
     }
+}
 
-    /// ` · usual pause 2.0s`. It's the time between two starts, and no job's wait.
-    pub(in crate::diagnosis) fn about_usual_pause(&self) -> String {
-        self.usual_pause()
-            .map_or_else(String::new, |pause| format!(" · usual pause {}", age(pause.max(1.0))))
-    }
+/// A standstill while a job has been due for `waited` seconds.
+pub(in crate::diagnosis) fn standstill_of(facts: Facts<'_>, waited: f64) -> Option<Standstill> {
+    let pause = unusual_pause(facts, waited)?;
+    if facts.is_blocked() { None } else { Some(pause) }
+}
+
+/// The same, even if a lock explains it.
+pub(in crate::diagnosis) fn unusual_pause(facts: Facts<'_>, waited: f64) -> Option<Standstill> {
+    let pace = facts.sample.activity.pace.as_ref()?;
+    let seconds = facts.quiet_s().map_or(waited, |quiet| quiet.min(waited));
+    let job_type = facts.lateness().job_type;
+    let patience = facts.patience_of_latest(pace.longest_pause_s).max(facts.poll_patience(job_type));
+    let known_s =
+        pace.known_since.map_or(seconds, |since| (facts.sample.taken_at - since).as_seconds_f64());
+    let is_proven = known_s.min(seconds) >= patience;
+    let seconds = if is_proven { seconds.min(known_s) } else { seconds };
+    (seconds >= patience).then_some(Standstill { seconds, is_proven })
+}
+
+/// ` · usual pause 2.0s`. It's the time between two starts, and no job's wait.
+pub(in crate::diagnosis) fn about_usual_pause(facts: Facts<'_>) -> String {
+    facts.usual_pause().map_or_else(String::new, |pause| format!(" · usual pause {}", age(pause.max(1.0))))
 }

@@ -19,18 +19,10 @@ pub(in crate::diagnosis) struct TypeFlow {
 }
 
 impl<'a> Facts<'a> {
-    pub(in crate::diagnosis) fn recorded_types(&self) -> &'a [TypeOutcomes] {
-        self.sample.activity.attempts.value().map_or(&[], |attempts| &attempts.types)
-    }
-
-    pub(in crate::diagnosis) fn seen_types(&self) -> &'a [SeenRuns] {
-        self.sample.activity.pace.as_ref().map_or(&[], |pace| &pace.runs)
-    }
-
     pub(in crate::diagnosis) fn flow_of(&self, job_type: &str) -> TypeFlow {
         let nothing = TypeOutcomes::default();
-        let recorded = self.recorded_types().iter().find(|of| of.job_type == job_type).unwrap_or(&nothing);
-        let seen = self.seen_types().iter().find(|of| of.job_type == job_type);
+        let recorded = recorded_types(*self).iter().find(|of| of.job_type == job_type).unwrap_or(&nothing);
+        let seen = seen_types(*self).iter().find(|of| of.job_type == job_type);
         let longest_run_s = recorded
             .longest_run_s
             .into_iter()
@@ -54,15 +46,6 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// By the leases that pgwake has watched, for a type whose runs the table doesn't record.
-    pub(in crate::diagnosis) fn seen_slowdown(&self, job_type: &str) -> Option<Slowed> {
-        let seen = self.seen_types().iter().find(|seen| seen.job_type == job_type)?;
-        let is_recorded = self.record_of(job_type).is_some_and(|record| record.usual_run_s.is_some());
-        seen.slowed.filter(|slowed| {
-            !is_recorded && self.ago_s(seen.last) <= STOPPED_AFTER_S.max(slowed.run_s * 2.0)
-        })
-    }
-
     /// Types are counted less often. The wait has grown since, if this type's oldest job is still the first in line.
     pub(in crate::diagnosis) fn wait_of(&self, of: &TypeCount) -> f64 {
         let mut counted_s = of.edge.unwrap_or(0.0);
@@ -80,15 +63,9 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// A type may come twice.
-    pub(in crate::diagnosis) fn types_that_ran(&self) -> impl Iterator<Item = &str> {
-        let recorded = self.recorded_types().iter().map(|of| of.job_type.as_str());
-        recorded.chain(self.seen_types().iter().map(|seen| seen.job_type.as_str()))
-    }
-
     /// The types of one of the library's queues that wait, run or have run lately.
     pub(crate) fn types_of_queue(&self, queue: &str) -> BTreeSet<&str> {
-        let mut names: BTreeSet<&str> = self.types_that_ran().collect();
+        let mut names: BTreeSet<&str> = types_that_ran(*self).collect();
         names.extend(self.ready_types().map(|of| of.job_type.as_str()));
         names.extend(self.leases().iter().map(|lease| lease.job_type.as_str()));
         let scheduled = self.backlog.and_then(|backlog| backlog.scheduled.value());
@@ -101,39 +78,6 @@ impl<'a> Facts<'a> {
         names
     }
 
-    /// A job that has ended in that time may have started before it.
-    pub(in crate::diagnosis) fn has_started_within(&self, job_type: &str, seconds: f64) -> bool {
-        let flow = self.flow_of(job_type);
-        let is_new =
-            |lease: &Lease| lease.known_run_s(self.sample.taken_at).is_some_and(|run_s| run_s < seconds);
-        let ended_ago_s = self.recorded_end_s(job_type).or(flow.ran_ago_s);
-        ended_ago_s.is_some_and(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0) < seconds)
-            || self.leases().iter().any(|lease| lease.job_type == job_type && is_new(lease))
-    }
-
-    /// Seconds since the type's last end, if the table records all. A lease is seen to go up to one sample later.
-    fn recorded_end_s(&self, job_type: &str) -> Option<f64> {
-        let attempts = self.sample.activity.attempts.current().filter(|all| all.has_successes)?;
-        attempts.types.iter().find(|of| of.job_type == job_type)?.outcomes.last_end_s()
-    }
-
-    /// Whether two hints agree that jobs get done.
-    pub(in crate::diagnosis) fn probably_moves(&self) -> bool {
-        self.sample.activity.pace.as_ref().is_some_and(|pace| pace.seems_to_move)
-            && self.has_worker_session()
-    }
-
-    /// Whether enough jobs of any type have ended to show that jobs do end here.
-    pub(in crate::diagnosis) fn has_any_past(&self) -> bool {
-        let seen: u64 = self.seen_types().iter().map(|seen| seen.runs).sum();
-        // A table may have the ends of jobs without their starts.
-        let has_past = |of: &TypeOutcomes| {
-            of.runs >= RECORDED_RUNS || of.runs == 0 && of.outcomes.last_success_s.is_some()
-        };
-        let vanished = self.sample.activity.seen_ends.map_or(0, |seen| seen.lately.succeeded);
-        seen.max(vanished) >= SEEN_RUNS || self.recorded_types().iter().any(has_past)
-    }
-
     /// Jobs per second that become due.
     pub(in crate::diagnosis) fn inflow(&self) -> Option<f64> {
         let became_due = &self.sample.activity.became_due;
@@ -142,9 +86,63 @@ impl<'a> Facts<'a> {
         }
         became_due.current().copied().or(self.trend.now.arrived)
     }
+}
 
-    /// Jobs per second that leave the backlog, whether they succeed or fail.
-    pub(in crate::diagnosis) fn outflow(&self) -> Option<f64> {
-        Some(self.trend.now.done? + self.sample.table_rates().map_or(0.0, |table| table.failed))
-    }
+pub(in crate::diagnosis) fn recorded_types<'a>(facts: Facts<'a>) -> &'a [TypeOutcomes] {
+    facts.sample.activity.attempts.value().map_or(&[], |attempts| &attempts.types)
+}
+
+pub(in crate::diagnosis) fn seen_types<'a>(facts: Facts<'a>) -> &'a [SeenRuns] {
+    facts.sample.activity.pace.as_ref().map_or(&[], |pace| &pace.runs)
+}
+
+/// By the leases that pgwake has watched, for a type whose runs the table doesn't record.
+pub(in crate::diagnosis) fn seen_slowdown(facts: Facts<'_>, job_type: &str) -> Option<Slowed> {
+    let seen = seen_types(facts).iter().find(|seen| seen.job_type == job_type)?;
+    let is_recorded = facts.record_of(job_type).is_some_and(|record| record.usual_run_s.is_some());
+    seen.slowed
+        .filter(|slowed| !is_recorded && facts.ago_s(seen.last) <= STOPPED_AFTER_S.max(slowed.run_s * 2.0))
+}
+
+/// A type may come twice.
+pub(in crate::diagnosis) fn types_that_ran(facts: Facts<'_>) -> impl Iterator<Item = &str> {
+    let recorded = recorded_types(facts).iter().map(|of| of.job_type.as_str());
+    recorded.chain(seen_types(facts).iter().map(|seen| seen.job_type.as_str()))
+}
+
+/// A job that has ended in that time may have started before it.
+pub(in crate::diagnosis) fn has_started_within(facts: Facts<'_>, job_type: &str, seconds: f64) -> bool {
+    let flow = facts.flow_of(job_type);
+    let is_new =
+        |lease: &Lease| lease.known_run_s(facts.sample.taken_at).is_some_and(|run_s| run_s < seconds);
+    let ended_ago_s = recorded_end_s(facts, job_type).or(flow.ran_ago_s);
+    ended_ago_s.is_some_and(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0) < seconds)
+        || facts.leases().iter().any(|lease| lease.job_type == job_type && is_new(lease))
+}
+
+/// Seconds since the type's last end, if the table records all. A lease is seen to go up to one sample later.
+fn recorded_end_s(facts: Facts<'_>, job_type: &str) -> Option<f64> {
+    let attempts = facts.sample.activity.attempts.current().filter(|all| all.has_successes)?;
+    attempts.types.iter().find(|of| of.job_type == job_type)?.outcomes.last_end_s()
+}
+
+/// Whether two hints agree that jobs get done.
+pub(in crate::diagnosis) fn probably_moves(facts: Facts<'_>) -> bool {
+    facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.seems_to_move) && facts.has_worker_session()
+}
+
+/// Whether enough jobs of any type have ended to show that jobs do end here.
+pub(in crate::diagnosis) fn has_any_past(facts: Facts<'_>) -> bool {
+    let seen: u64 = seen_types(facts).iter().map(|seen| seen.runs).sum();
+    // A table may have the ends of jobs without their starts.
+    let has_past = |of: &TypeOutcomes| {
+        of.runs >= RECORDED_RUNS || of.runs == 0 && of.outcomes.last_success_s.is_some()
+    };
+    let vanished = facts.sample.activity.seen_ends.map_or(0, |seen| seen.lately.succeeded);
+    seen.max(vanished) >= SEEN_RUNS || recorded_types(facts).iter().any(has_past)
+}
+
+/// Jobs per second that leave the backlog, whether they succeed or fail.
+pub(in crate::diagnosis) fn outflow(facts: Facts<'_>) -> Option<f64> {
+    Some(facts.trend.now.done? + facts.sample.table_rates().map_or(0.0, |table| table.failed))
 }

@@ -2,6 +2,7 @@
 
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::wake_ups::chain::{Break, Chain, Polling, Step, Wait};
+use crate::diagnosis::state::workers::signs_of_life::{has_claim_in, has_heartbeat_in};
 use crate::model::constants::{
     FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S, WAITS_S,
 };
@@ -50,98 +51,11 @@ impl Break {
 }
 
 impl<'a> Facts<'a> {
-    /// What this sample adds to the chain. It came `seconds` after the one before.
-    pub(in crate::diagnosis) fn step_of_chain(&self, wake_ups: f64, seconds: f64) -> Option<Step> {
-        self.sample.vitals.oldest_ready.current()?;
-        let wait = self.wait_of_first_job(seconds);
-        let newest =
-            self.leases().iter().filter(|lease| lease.attempts <= Some(1)).max_by_key(|lease| lease.since);
-        let claimed_after_s = newest.and_then(|lease| {
-            let (due, start) = lease.run.due.zip(lease.since)?;
-            let after_s = (start - due).as_seconds_f64();
-            let is_new = (self.sample.taken_at - start).as_seconds_f64() <= seconds;
-            (is_new && (0.0..=seconds).contains(&after_s)).then_some(after_s)
-        });
-        Some(Step {
-            seconds,
-            has_wake_up: wake_ups > 0.0,
-            has_new_job: self.sample.flow.arrived.current().map(|rate| *rate > 0.0),
-            has_moved: self.quiet_s().is_some_and(|quiet_s| quiet_s <= seconds)
-                || self.sample.flow.done.current() > Some(&0.0),
-            wait,
-            claimed_after_s,
-            listeners: self.worker_sessions().map(|sessions| sessions.listeners),
-        })
-    }
-
-    fn wait_of_first_job(&self, step_s: f64) -> Wait {
-        let waited_s = self.oldest_free();
-        if waited_s <= 0.0 {
-            return Wait::Nobody;
-        }
-        if self.is_blocked() {
-            return Wait::Excused;
-        }
-        if self.at_work() != Some(0) {
-            let is_older = |lease: &Lease| {
-                lease
-                    .known_start()
-                    .is_some_and(|start| (self.sample.taken_at - start).as_seconds_f64() >= waited_s)
-            };
-            let are_all_older = !self.leases().is_empty() && self.leases().iter().all(is_older);
-            return if are_all_older { Wait::BehindRuns } else { Wait::Excused };
-        }
-        match self.quiet_s() {
-            // Work is dated by the sample that first shows it.
-            Some(quiet_s) if quiet_s + step_s + SAME_AGE_S < waited_s => Wait::AfterWork(quiet_s),
-            _ => Wait::Idle(waited_s),
-        }
-    }
-
-    fn chain(&self) -> Chain {
-        self.heard.map(|heard| heard.chain).unwrap_or_default()
-    }
-
-    /// A link is missing if a worker is known to be ready for the jobs that wait. Its report, its session or its polls show that.
-    pub(in crate::diagnosis) fn link_missing_now(&self) -> Option<MissingLink> {
-        let is_silent = self.heard.is_some_and(|heard| heard.is_silent);
-        // A second without a new job isn't silent, but no wake-up has come back either.
-        let was_silent = self.chain().lately_missing == Some(Break::Unsent)
-            && self.heard.is_some_and(|heard| heard.per_second == 0.0);
-        let missing = if is_silent || was_silent { Break::Unsent } else { Break::Unanswered };
-        let share = self.sample.vitals.fallback_share.current().copied().flatten();
-        let is_found_by_scans =
-            is_silent && !self.reports_no_workers() && share > Some(self.limits.fallback_share);
-        if is_found_by_scans || reports_idle_listener(*self, is_silent) {
-            return Some(MissingLink { missing, effect: self.usual_effect() });
-        }
-        if let Some(polling) = self.polling().filter(|polling| self.is_delay(polling.wait_s)) {
-            return Some(MissingLink { missing: polling.missing, effect: waits_for_poll(polling) });
-        }
-        (is_silent && has_idle_session(*self)).then(|| MissingLink { missing, effect: self.usual_effect() })
-    }
-
-    /// There are moments between two polls when no job waits. A wait that outlasts the polls has another cause.
-    fn link_missing_lately(&self) -> Option<MissingLink> {
-        let missing = self.chain().lately_missing?;
-        if self.is_blocked() || self.is_any_late() || self.about_missing_workers().is_some() {
-            return None;
-        }
-        Some(MissingLink { missing, effect: self.usual_effect() })
-    }
-
-    fn usual_effect(&self) -> String {
-        if self.reports_no_workers() {
-            return "they wait for the next poll".to_owned();
-        }
-        format!("workers find jobs by their fallback scan within {}", age(self.fallback_s))
-    }
-
     pub(in crate::diagnosis) fn wake_ups(&self) -> WakeUps<'a> {
         if let Some(MissingLink { missing, effect }) =
-            self.link_missing_now().or_else(|| self.link_missing_lately())
+            link_missing_now(*self).or_else(|| link_missing_lately(*self))
         {
-            let hint = if missing == Break::Unanswered && self.seems_to_lack_listener() {
+            let hint = if missing == Break::Unanswered && seems_to_lack_listener(*self) {
                 " · no session is seen to listen"
             } else {
                 ""
@@ -149,135 +63,217 @@ impl<'a> Facts<'a> {
             let why = format!("{}, so {effect} · {}{hint}", missing.sign(), missing.next_step());
             return WakeUps::Missed { missing, why };
         }
-        if let Some(why) = self.why_probably_deaf() {
+        if let Some(why) = why_probably_deaf(*self) {
             return WakeUps::Unheard { why };
         }
         if !self.reports_no_workers() {
             WakeUps::Counted(&self.sample.vitals.fallback_share)
-        } else if self.sample.ways.always_wakes || self.chain().claimed_within_s.is_some() {
+        } else if self.sample.ways.always_wakes || chain_of(*self).claimed_within_s.is_some() {
             WakeUps::Unremarkable
         } else {
             WakeUps::Optional
         }
     }
+}
 
-    /// Says so if wake-ups were sent while no job started, and nobody seems to listen.
-    pub(in crate::diagnosis) fn about_unheard_wake_ups(&self) -> Option<&'static str> {
-        let still = self.standstill().filter(|still| still.is_proven)?;
-        let chain = self.chain();
-        // The wake-up of the first waiting job is as old as the standstill.
-        let is_sent =
-            chain.woken_ago_s? <= still.seconds + SAME_AGE_S && chain.lacking != Some(Break::Unsent);
-        let lacks_listener = self.sample.clients.lacks_listener && self.worker_sessions()?.listeners == 0;
-        (is_sent && lacks_listener && self.reports_no_workers() && self.at_work() == Some(0))
-            .then_some(UNHEARD)
+/// What this sample adds to the chain. It came `seconds` after the one before.
+pub(in crate::diagnosis) fn step_of_chain(facts: Facts<'_>, wake_ups: f64, seconds: f64) -> Option<Step> {
+    facts.sample.vitals.oldest_ready.current()?;
+    let wait = wait_of_first_job(facts, seconds);
+    let newest =
+        facts.leases().iter().filter(|lease| lease.attempts <= Some(1)).max_by_key(|lease| lease.since);
+    let claimed_after_s = newest.and_then(|lease| {
+        let (due, start) = lease.run.due.zip(lease.since)?;
+        let after_s = (start - due).as_seconds_f64();
+        let is_new = (facts.sample.taken_at - start).as_seconds_f64() <= seconds;
+        (is_new && (0.0..=seconds).contains(&after_s)).then_some(after_s)
+    });
+    Some(Step {
+        seconds,
+        has_wake_up: wake_ups > 0.0,
+        has_new_job: facts.sample.flow.arrived.current().map(|rate| *rate > 0.0),
+        has_moved: facts.quiet_s().is_some_and(|quiet_s| quiet_s <= seconds)
+            || facts.sample.flow.done.current() > Some(&0.0),
+        wait,
+        claimed_after_s,
+        listeners: facts.worker_sessions().map(|sessions| sessions.listeners),
+    })
+}
+
+fn wait_of_first_job(facts: Facts<'_>, step_s: f64) -> Wait {
+    let waited_s = facts.oldest_free();
+    if waited_s <= 0.0 {
+        return Wait::Nobody;
     }
-
-    /// The evidence that a live worker would take the jobs if it heard of them. One that claims in vain serves other queues.
-    fn why_probably_deaf(&self) -> Option<String> {
-        let unheard = self.about_unheard_wake_ups()?;
-        let still = self.standstill()?;
-        let is_alive = self.has_heartbeat_in(still) || self.has_statement_in(still);
-        let do_others_run =
-            still.seconds + WAITS_S < self.oldest_free() && still.seconds <= self.wait_limit(None);
-        let is_unserved = self.ready_types().any(|of| self.why_unserved(&of.job_type).is_some());
-        if !is_alive
-            || do_others_run
-            || is_unserved
-            || self.has_claim_in(still)
-            || self.about_missing_workers().is_some()
-        {
-            return None;
-        }
-        Some(format!(
-            "{unheard}, and no job has started for {} · {}",
-            age(still.seconds),
-            Break::Unanswered.next_step()
-        ))
+    if facts.is_blocked() {
+        return Wait::Excused;
     }
-
-    fn polling(&self) -> Option<Polling> {
-        if self.is_blocked() || self.starts_on_demand(self.lateness().job_type) {
-            return None;
-        }
-        self.chain().polling
-    }
-
-    /// Only where wake-ups are expected.
-    fn lacking(&self) -> Option<Break> {
-        let chain = self.chain();
-        let are_expected = self.sample.ways.always_wakes || chain.claimed_within_s.is_some();
-        if are_expected { chain.lacking } else { None }
-    }
-
-    /// Whether such a wait is a fault. Some workers poll on purpose.
-    fn is_delay(&self, wait_s: f64) -> bool {
-        let default_s = self.sample.activity.poll.current().copied().unwrap_or(0.0);
-        let was_prompt = self.chain().claimed_within_s.is_some();
-        was_prompt && wait_s >= NOT_POLLED_S
-            || self.sample.ways.always_wakes && wait_s >= JUST_NOW_S.max(default_s * FAR_BEYOND_POLL)
-    }
-
-    /// Only a hint: the server shows a session's last statement, and not its channels.
-    fn seems_to_lack_listener(&self) -> bool {
-        self.worker_sessions().is_some_and(|sessions| sessions.listeners == 0 && sessions.unclear == 0)
-    }
-
-    /// A remark for a healthy queue whose workers don't report: how soon they claim, or why they don't.
-    pub(in crate::diagnosis) fn about_wake_ups(&self) -> Option<String> {
-        if !self.reports_no_workers() {
-            return None;
-        }
-        if let Some(polling) = self.polling() {
-            return Some(format!("{}, so {}", polling.missing.sign(), waits_for_poll(polling)));
-        }
-        if let Some(lacking) = self.lacking() {
-            return Some(lacking.sign().to_owned());
-        }
-        // Coarse, so that a calm screen stays still.
-        let seconds = self.chain().claim_within_s?;
-        let bound = [0.1, 1.0]
-            .into_iter()
-            .find(|bound| seconds <= *bound + 0.05 * *bound)
-            .unwrap_or(seconds.ceil());
-        Some(format!("claimed within {}", age(bound)))
-    }
-
-    pub(in crate::diagnosis) fn do_wake_ups_work(&self) -> bool {
-        self.polling().is_none() && self.lacking().is_none()
-    }
-
-    /// The three links, for the Wake-ups screen. `None` if pgwake doesn't listen, or if all is well and workers report their own times.
-    pub(crate) fn describe_chain(&self) -> Option<ChainText> {
-        let heard = self.heard?;
-        let polling = self.polling();
-        let (missing, is_fault) = match self.wake_ups() {
-            WakeUps::Missed { missing, .. } => (Some(missing), true),
-            WakeUps::Unheard { .. } => (Some(Break::Unanswered), true),
-            _ => (polling.map(|polling| polling.missing).or(self.lacking()), false),
+    if facts.at_work() != Some(0) {
+        let is_older = |lease: &Lease| {
+            lease
+                .known_start()
+                .is_some_and(|start| (facts.sample.taken_at - start).as_seconds_f64() >= waited_s)
         };
-        if missing.is_none() && !self.reports_no_workers() {
-            return None;
-        }
-        let late = polling.map_or_else(|| "jobs wait".to_owned(), waits_for_poll);
-        let text = match (missing, heard.chain.claim_within_s) {
-            (Some(Break::Unsent), _) => format!("commit → no wake-up is sent → {late}"),
-            (Some(Break::Unanswered), _) => format!("commit → wake-up → nobody answers, so {late}"),
-            (None, _) if self.oldest() > self.shortest_patience(None) => {
-                format!("commit → wake-up → jobs wait, the oldest for {}", age(self.oldest()))
-            }
-            (None, Some(seconds)) => {
-                format!("commit → wake-up → claim within {}", millis(Some(seconds * 1e3)))
-            }
-            (None, None) if heard.is_silent => {
-                "commit → no wake-up is sent → workers find the jobs by themselves".to_owned()
-            }
-            (None, None) => {
-                "commit → wake-up → claim: not measured until idle workers get new jobs".to_owned()
-            }
-        };
-        Some(ChainText { text, is_fault })
+        let are_all_older = !facts.leases().is_empty() && facts.leases().iter().all(is_older);
+        return if are_all_older { Wait::BehindRuns } else { Wait::Excused };
     }
+    match facts.quiet_s() {
+        // Work is dated by the sample that first shows it.
+        Some(quiet_s) if quiet_s + step_s + SAME_AGE_S < waited_s => Wait::AfterWork(quiet_s),
+        _ => Wait::Idle(waited_s),
+    }
+}
+
+fn chain_of(facts: Facts<'_>) -> Chain {
+    facts.heard.map(|heard| heard.chain).unwrap_or_default()
+}
+
+/// A link is missing if a worker is known to be ready for the jobs that wait. Its report, its session or its polls show that.
+pub(in crate::diagnosis) fn link_missing_now(facts: Facts<'_>) -> Option<MissingLink> {
+    let is_silent = facts.heard.is_some_and(|heard| heard.is_silent);
+    // A second without a new job isn't silent, but no wake-up has come back either.
+    let was_silent = chain_of(facts).lately_missing == Some(Break::Unsent)
+        && facts.heard.is_some_and(|heard| heard.per_second == 0.0);
+    let missing = if is_silent || was_silent { Break::Unsent } else { Break::Unanswered };
+    let share = facts.sample.vitals.fallback_share.current().copied().flatten();
+    let is_found_by_scans =
+        is_silent && !facts.reports_no_workers() && share > Some(facts.limits.fallback_share);
+    if is_found_by_scans || reports_idle_listener(facts, is_silent) {
+        return Some(MissingLink { missing, effect: usual_effect(facts) });
+    }
+    if let Some(polling) = polling(facts).filter(|polling| is_delay(facts, polling.wait_s)) {
+        return Some(MissingLink { missing: polling.missing, effect: waits_for_poll(polling) });
+    }
+    (is_silent && has_idle_session(facts)).then(|| MissingLink { missing, effect: usual_effect(facts) })
+}
+
+/// There are moments between two polls when no job waits. A wait that outlasts the polls has another cause.
+fn link_missing_lately(facts: Facts<'_>) -> Option<MissingLink> {
+    let missing = chain_of(facts).lately_missing?;
+    if facts.is_blocked() || facts.is_any_late() || facts.about_missing_workers().is_some() {
+        return None;
+    }
+    Some(MissingLink { missing, effect: usual_effect(facts) })
+}
+
+fn usual_effect(facts: Facts<'_>) -> String {
+    if facts.reports_no_workers() {
+        return "they wait for the next poll".to_owned();
+    }
+    format!("workers find jobs by their fallback scan within {}", age(facts.fallback_s))
+}
+
+/// Says so if wake-ups were sent while no job started, and nobody seems to listen.
+pub(in crate::diagnosis) fn about_unheard_wake_ups(facts: Facts<'_>) -> Option<&'static str> {
+    let still = facts.standstill().filter(|still| still.is_proven)?;
+    let chain = chain_of(facts);
+    // The wake-up of the first waiting job is as old as the standstill.
+    let is_sent = chain.woken_ago_s? <= still.seconds + SAME_AGE_S && chain.lacking != Some(Break::Unsent);
+    let lacks_listener = facts.sample.clients.lacks_listener && facts.worker_sessions()?.listeners == 0;
+    (is_sent && lacks_listener && facts.reports_no_workers() && facts.at_work() == Some(0))
+        .then_some(UNHEARD)
+}
+
+/// The evidence that a live worker would take the jobs if it heard of them. One that claims in vain serves other queues.
+fn why_probably_deaf(facts: Facts<'_>) -> Option<String> {
+    let unheard = about_unheard_wake_ups(facts)?;
+    let still = facts.standstill()?;
+    let is_alive = has_heartbeat_in(facts, still) || facts.has_statement_in(still);
+    let do_others_run =
+        still.seconds + WAITS_S < facts.oldest_free() && still.seconds <= facts.wait_limit(None);
+    let is_unserved = facts.ready_types().any(|of| facts.why_unserved(&of.job_type).is_some());
+    if !is_alive
+        || do_others_run
+        || is_unserved
+        || has_claim_in(facts, still)
+        || facts.about_missing_workers().is_some()
+    {
+        return None;
+    }
+    Some(format!(
+        "{unheard}, and no job has started for {} · {}",
+        age(still.seconds),
+        Break::Unanswered.next_step()
+    ))
+}
+
+fn polling(facts: Facts<'_>) -> Option<Polling> {
+    if facts.is_blocked() || facts.starts_on_demand(facts.lateness().job_type) {
+        return None;
+    }
+    chain_of(facts).polling
+}
+
+/// Only where wake-ups are expected.
+fn lacking(facts: Facts<'_>) -> Option<Break> {
+    let chain = chain_of(facts);
+    let are_expected = facts.sample.ways.always_wakes || chain.claimed_within_s.is_some();
+    if are_expected { chain.lacking } else { None }
+}
+
+/// Whether such a wait is a fault. Some workers poll on purpose.
+fn is_delay(facts: Facts<'_>, wait_s: f64) -> bool {
+    let default_s = facts.sample.activity.poll.current().copied().unwrap_or(0.0);
+    let was_prompt = chain_of(facts).claimed_within_s.is_some();
+    was_prompt && wait_s >= NOT_POLLED_S
+        || facts.sample.ways.always_wakes && wait_s >= JUST_NOW_S.max(default_s * FAR_BEYOND_POLL)
+}
+
+/// Only a hint: the server shows a session's last statement, and not its channels.
+fn seems_to_lack_listener(facts: Facts<'_>) -> bool {
+    facts.worker_sessions().is_some_and(|sessions| sessions.listeners == 0 && sessions.unclear == 0)
+}
+
+/// A remark for a healthy queue whose workers don't report: how soon they claim, or why they don't.
+pub(in crate::diagnosis) fn about_wake_ups(facts: Facts<'_>) -> Option<String> {
+    if !facts.reports_no_workers() {
+        return None;
+    }
+    if let Some(polling) = polling(facts) {
+        return Some(format!("{}, so {}", polling.missing.sign(), waits_for_poll(polling)));
+    }
+    if let Some(lacking) = lacking(facts) {
+        return Some(lacking.sign().to_owned());
+    }
+    // Coarse, so that a calm screen stays still.
+    let seconds = chain_of(facts).claim_within_s?;
+    let bound =
+        [0.1, 1.0].into_iter().find(|bound| seconds <= *bound + 0.05 * *bound).unwrap_or(seconds.ceil());
+    Some(format!("claimed within {}", age(bound)))
+}
+
+pub(in crate::diagnosis) fn do_wake_ups_work(facts: Facts<'_>) -> bool {
+    polling(facts).is_none() && lacking(facts).is_none()
+}
+
+/// The three links, for the Wake-ups screen. `None` if pgwake doesn't listen, or if all is well and workers report their own times.
+pub(crate) fn describe_chain(facts: Facts<'_>) -> Option<ChainText> {
+    let heard = facts.heard?;
+    let polling = polling(facts);
+    let (missing, is_fault) = match facts.wake_ups() {
+        WakeUps::Missed { missing, .. } => (Some(missing), true),
+        WakeUps::Unheard { .. } => (Some(Break::Unanswered), true),
+        _ => (polling.map(|polling| polling.missing).or(lacking(facts)), false),
+    };
+    if missing.is_none() && !facts.reports_no_workers() {
+        return None;
+    }
+    let late = polling.map_or_else(|| "jobs wait".to_owned(), waits_for_poll);
+    let text = match (missing, heard.chain.claim_within_s) {
+        (Some(Break::Unsent), _) => format!("commit → no wake-up is sent → {late}"),
+        (Some(Break::Unanswered), _) => format!("commit → wake-up → nobody answers, so {late}"),
+        (None, _) if facts.oldest() > facts.shortest_patience(None) => {
+            format!("commit → wake-up → jobs wait, the oldest for {}", age(facts.oldest()))
+        }
+        (None, Some(seconds)) => {
+            format!("commit → wake-up → claim within {}", millis(Some(seconds * 1e3)))
+        }
+        (None, None) if heard.is_silent => {
+            "commit → no wake-up is sent → workers find the jobs by themselves".to_owned()
+        }
+        (None, None) => "commit → wake-up → claim: not measured until idle workers get new jobs".to_owned(),
+    };
+    Some(ChainText { text, is_fault })
 }
 
 pub(crate) struct ChainText {
@@ -309,9 +305,9 @@ fn has_idle_session(facts: Facts<'_>) -> bool {
     let sessions = facts.worker_sessions().unwrap_or_default();
     // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
     let is_there = sessions.workers > 0 || facts.has_active_worker();
-    let was_woken = is_there && facts.chain().claimed_within_s.is_some();
+    let was_woken = is_there && chain_of(facts).claimed_within_s.is_some();
     let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
-    let would_listen = sessions.listeners > 0 || is_there && facts.is_delay(waited);
+    let would_listen = sessions.listeners > 0 || is_there && is_delay(facts, waited);
     let listens = was_woken || would_listen && facts.sample.ways.always_wakes;
     facts.reports_no_workers()
         && listens

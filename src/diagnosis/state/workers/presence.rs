@@ -1,6 +1,11 @@
 //! Whether any worker is there, by the best evidence that the queue has: reports, heartbeats, a leader or sessions.
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::standstill::standstill_of;
+use crate::diagnosis::state::limits::is_expected_run;
+use crate::diagnosis::state::workers::records::{has_leader, lacks_leader};
+use crate::diagnosis::state::workers::signs_of_life::has_heartbeat_within;
+use crate::diagnosis::state::workers::words::about_ended_sessions;
 use crate::model::constants::{HINTED_RATE, PICK_UP_S, RECENT_REPORT_S};
 use crate::model::{RosterEntry, Trouble, WorkerEvidence};
 use crate::text::{age, ago, counted};
@@ -19,144 +24,136 @@ pub(in crate::diagnosis) enum Presence<'a> {
     Unread(&'a Trouble),
 }
 
-impl<'a> Facts<'a> {
-    pub(in crate::diagnosis) fn presence(&self) -> Presence<'a> {
-        let roster = self.roster();
-        let alive = roster.alive().count();
-        let last = roster.last_to_beat(None);
+pub(in crate::diagnosis) fn presence<'a>(facts: Facts<'a>) -> Presence<'a> {
+    let roster = facts.roster();
+    let alive = roster.alive().count();
+    let last = roster.last_to_beat(None);
 
-        if !self.reports_no_workers() {
-            if let Some(why) = self.sample.workers.trouble() {
-                return Presence::Unread(why);
-            }
-            if alive > 0 {
-                return Presence::Alive(alive);
-            }
-            if self.at_work() != Some(0) || is_done_by_others(*self) || is_polled(*self) {
-                return Presence::Unrecorded;
-            }
-            return self.absence("none was started, or all have ended");
+    if !facts.reports_no_workers() {
+        if let Some(why) = facts.sample.workers.trouble() {
+            return Presence::Unread(why);
         }
-        let has_heartbeats = self.sample.library_workers.is_current();
-        if has_heartbeats && alive == 0 && is_deserted(*self, last) {
-            return self.absence("none is registered");
+        if alive > 0 {
+            return Presence::Alive(alive);
         }
-        // A worker that has just started sends heartbeats before it's elected.
-        if alive == 0 && is_leaderless(*self) {
-            let why = "there is no leader, which any running worker would become".to_owned();
-            return Presence::Gone { last: None, why };
+        if facts.at_work() != Some(0) || is_done_by_others(facts) || is_polled(facts) {
+            return Presence::Unrecorded;
         }
-        match self.why_probably_no_worker() {
-            Some(why) => Presence::ProbablyGone(why),
-            None if has_heartbeats => Presence::Alive(alive),
-            None => Presence::Unseen,
+        return absence(facts, "none was started, or all have ended");
+    }
+    let has_heartbeats = facts.sample.library_workers.is_current();
+    if has_heartbeats && alive == 0 && is_deserted(facts, last) {
+        return absence(facts, "none is registered");
+    }
+    // A worker that has just started sends heartbeats before it's elected.
+    if alive == 0 && is_leaderless(facts) {
+        let why = "there is no leader, which any running worker would become".to_owned();
+        return Presence::Gone { last: None, why };
+    }
+    match why_probably_no_worker(facts) {
+        Some(why) => Presence::ProbablyGone(why),
+        None if has_heartbeats => Presence::Alive(alive),
+        None => Presence::Unseen,
+    }
+}
+
+/// The worker whose end left the queue without one. It's none whose death the jobs have outlived.
+pub(in crate::diagnosis) fn last_to_leave(facts: Facts<'_>) -> Option<RosterEntry> {
+    let roster = facts.roster();
+    let last = roster.last_to_leave()?;
+    let is_outlived =
+        last.is_dead() && facts.quiet_s().is_some_and(|quiet_s| quiet_s <= dead_for_s(facts, last));
+    (!is_outlived).then(|| last.clone())
+}
+
+/// `without_any` is the reason if no worker is on record.
+fn absence<'a>(facts: Facts<'a>, without_any: &str) -> Presence<'a> {
+    let last = last_to_leave(facts);
+    let why = match (&last, facts.quiet_s()) {
+        (Some(last), _) => match facts.about_doubt(&last.name, last.status) {
+            Some(left) if last.status.evidence == WorkerEvidence::SignedOff => left,
+            _ => format!("{} was last seen {}", last.name, ago(last.silent_s(facts.sample.taken_at))),
+        },
+        (None, Some(quiet_s)) if facts.roster().last_to_leave().is_some() => {
+            format!("the last one has left, and no job has run for {}", age(quiet_s))
         }
-    }
+        (None, _) => without_any.to_owned(),
+    };
+    Presence::Gone { last: last.map(|worker| worker.name), why }
+}
 
-    /// The worker whose end left the queue without one. It's none whose death the jobs have outlived.
-    pub(in crate::diagnosis) fn last_to_leave(&self) -> Option<RosterEntry> {
-        let roster = self.roster();
-        let last = roster.last_to_leave()?;
-        let is_outlived =
-            last.is_dead() && self.quiet_s().is_some_and(|quiet_s| quiet_s <= self.dead_for_s(last));
-        (!is_outlived).then(|| last.clone())
-    }
+/// It may have worked for a while after its last heartbeat.
+fn dead_for_s(facts: Facts<'_>, worker: &RosterEntry) -> f64 {
+    worker.silent_s(facts.sample.taken_at)
+        - worker.of_library().map_or(RECENT_REPORT_S, |row| row.dead_after_s)
+}
 
-    /// `without_any` is the reason if no worker is on record.
-    fn absence(&self, without_any: &str) -> Presence<'a> {
-        let last = self.last_to_leave();
-        let why = match (&last, self.quiet_s()) {
-            (Some(last), _) => match self.about_doubt(&last.name, last.status) {
-                Some(left) if last.status.evidence == WorkerEvidence::SignedOff => left,
-                _ => format!("{} was last seen {}", last.name, ago(last.silent_s(self.sample.taken_at))),
-            },
-            (None, Some(quiet_s)) if self.roster().last_to_leave().is_some() => {
-                format!("the last one has left, and no job has run for {}", age(quiet_s))
-            }
-            (None, _) => without_any.to_owned(),
-        };
-        Presence::Gone { last: last.map(|worker| worker.name), why }
-    }
+/// The jobs that wait for a worker. A library's table may lack the index for its expired leases.
+pub(in crate::diagnosis) fn unattended(facts: Facts<'_>) -> Option<u64> {
+    facts.due().or(if facts.reports_no_workers() { facts.awaited_ready() } else { None })
+}
 
-    /// It may have worked for a while after its last heartbeat.
-    fn dead_for_s(&self, worker: &RosterEntry) -> f64 {
-        worker.silent_s(self.sample.taken_at)
-            - worker.of_library().map_or(RECENT_REPORT_S, |row| row.dead_after_s)
-    }
+/// Whether a worker has died, and no job has run since.
+pub(in crate::diagnosis) fn has_fresh_crash(facts: Facts<'_>) -> bool {
+    let roster = facts.roster();
+    let mut dead =
+        roster.on_record().filter(|worker| worker.role().is_none() && roster.is_dead(&worker.name));
+    dead.any(|worker| facts.quiet_s().is_none_or(|quiet_s| dead_for_s(facts, worker) < quiet_s))
+}
 
-    /// The jobs that wait for a worker. A library's table may lack the index for its expired leases.
-    pub(in crate::diagnosis) fn unattended(&self) -> Option<u64> {
-        self.due().or(if self.reports_no_workers() { self.awaited_ready() } else { None })
+/// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
+pub(in crate::diagnosis) fn why_probably_no_worker(facts: Facts<'_>) -> Option<String> {
+    if facts.sample.ways.may_disconnect
+        || has_leader(facts)
+        || facts.retaken_job().is_some()
+        || !facts.reports_no_workers()
+    {
+        return None;
     }
-
-    /// Whether a worker has died, and no job has run since.
-    pub(in crate::diagnosis) fn has_fresh_crash(&self) -> bool {
-        let roster = self.roster();
-        let mut dead =
-            roster.on_record().filter(|worker| worker.role().is_none() && roster.is_dead(&worker.name));
-        dead.any(|worker| self.quiet_s().is_none_or(|quiet_s| self.dead_for_s(worker) < quiet_s))
+    let still = standstill_of(facts, facts.oldest())?;
+    let sessions = facts.worker_sessions()?;
+    // A worker that runs a long job needs no session meanwhile.
+    if facts.leases().iter().any(|lease| is_expected_run(facts, lease)) {
+        return None;
     }
-
-    /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
-    pub(in crate::diagnosis) fn why_probably_no_worker(&self) -> Option<String> {
-        if self.sample.ways.may_disconnect
-            || self.has_leader()
-            || self.retaken_job().is_some()
-            || !self.reports_no_workers()
-        {
+    // Leases and heartbeats stay valid for minutes after their worker was killed.
+    if let Some(ended) = about_ended_sessions(facts) {
+        return Some(format!("{ended}, and no job has started since"));
+    }
+    if let Some(silence) = facts.about_missing_workers().filter(|_| sessions.workers == 0) {
+        return Some(format!("{silence}, and no job has started for {}", age(still.seconds)));
+    }
+    let at = facts.sample.taken_at;
+    let has_beaten =
+        has_heartbeat_within(facts, still.seconds - PICK_UP_S) || facts.has_statement_in(still);
+    let follows_heartbeat = facts.sample.ways.leases_follow_heartbeats();
+    let roster = facts.roster();
+    let may_be_busy = follows_heartbeat
+        && facts.leases().iter().any(|lease| !lease.is_expired(at) && !roster.of_lease(lease).is_missing());
+    if sessions.workers > 0 || has_beaten || may_be_busy {
+        return None;
+    }
+    if sessions.unclear > 0 {
+        let ended = sessions.ended?;
+        if ended.has_successor || !still.is_proven {
             return None;
         }
-        let still = self.standstill_of(self.oldest())?;
-        let sessions = self.worker_sessions()?;
-        // A worker that runs a long job needs no session meanwhile.
-        if self.leases().iter().any(|lease| self.is_expected_run(lease)) {
-            return None;
-        }
-        // Leases and heartbeats stay valid for minutes after their worker was killed.
-        if let Some(ended) = self.about_ended_sessions() {
-            return Some(format!("{ended}, and no job has started since"));
-        }
-        if let Some(silence) = self.about_missing_workers().filter(|_| sessions.workers == 0) {
-            return Some(format!("{silence}, and no job has started for {}", age(still.seconds)));
-        }
-        let at = self.sample.taken_at;
-        let has_beaten =
-            self.has_heartbeat_within(still.seconds - PICK_UP_S) || self.has_statement_in(still);
-        let follows_heartbeat = self.sample.ways.leases_follow_heartbeats();
-        let roster = self.roster();
-        let may_be_busy = follows_heartbeat
-            && self
-                .leases()
-                .iter()
-                .any(|lease| !lease.is_expired(at) && !roster.of_lease(lease).is_missing());
-        if sessions.workers > 0 || has_beaten || may_be_busy {
-            return None;
-        }
-        if sessions.unclear > 0 {
-            let ended = sessions.ended?;
-            if ended.has_successor || !still.is_proven {
-                return None;
-            }
-            let sessions = counted(ended.sessions, "session");
-            return Some(format!("no job has started for {}, since {sessions} ended", age(still.seconds)));
-        }
-        Some(match still.is_proven {
-            true => {
-                format!(
-                    "no job has started for {}, and no session looks like a worker's",
-                    age(still.seconds)
-                )
-            }
-            false => "no session looks like a worker's".to_owned(),
-        })
+        let sessions = counted(ended.sessions, "session");
+        return Some(format!("no job has started for {}, since {sessions} ended", age(still.seconds)));
     }
+    Some(match still.is_proven {
+        true => {
+            format!("no job has started for {}, and no session looks like a worker's", age(still.seconds))
+        }
+        false => "no session looks like a worker's".to_owned(),
+    })
 }
 
 /// Whether workers without heartbeats are finishing jobs. The rate is derived from counts, so a low rate may be noise.
 fn is_done_by_others(facts: Facts<'_>) -> bool {
     let flow = &facts.sample.flow;
     let arrived = flow.arrived.current().copied().unwrap_or(0.0);
-    facts.roster().last_to_beat(None).is_none_or(|last| facts.dead_for_s(last) >= 0.0)
+    facts.roster().last_to_beat(None).is_none_or(|last| dead_for_s(facts, last) >= 0.0)
         && flow.done.current().is_some_and(|done| *done >= HINTED_RATE.max(arrived / 10.0))
 }
 
@@ -179,7 +176,7 @@ fn is_leaderless(facts: Facts<'_>) -> bool {
     let still_s = facts.quiet_s().map_or(waited_s(facts), |quiet| quiet.min(waited_s(facts)));
     let patience = facts.patience_of_latest(facts.usual_pause().or(Some(0.0)));
     let has_session = facts.has_worker_session();
-    facts.lacks_leader() && still_s >= patience && !has_session
+    lacks_leader(facts) && still_s >= patience && !has_session
 }
 
 /// Whether nothing speaks against a table of heartbeats in which no worker is alive. An older or differently
@@ -191,7 +188,7 @@ fn is_deserted(facts: Facts<'_>, last: Option<&RosterEntry>) -> bool {
         && usual <= facts.poll_patience(None)
     {
         // Its polls explain the pauses, so only work since its death would point to another worker.
-        pause = pause.min(facts.dead_for_s(last)).max(PICK_UP_S);
+        pause = pause.min(dead_for_s(facts, last)).max(PICK_UP_S);
     }
     let works =
         facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::workers::signs_of_life::about_refused_claims;
 use crate::model::{BudgetState, Roster, RosterEntry, Trouble, WorkerSessions};
 use crate::text::{age, ago, counted};
 
@@ -20,28 +21,6 @@ impl<'a> Facts<'a> {
         self.roster().alive().any(|worker| !worker.status.is_missing())
     }
 
-    /// Whether a worker that counts as alive says that it serves this type.
-    pub(in crate::diagnosis) fn is_served(&self, job_type: &str) -> bool {
-        self.roster().alive().any(|worker| worker.serves(job_type) == Some(true))
-    }
-
-    /// Whether a live worker has sent a heartbeat within this many seconds.
-    pub(in crate::diagnosis) fn has_heartbeat_within(&self, seconds: f64) -> bool {
-        self.roster().alive().any(|worker| worker.silent_s(self.sample.taken_at) < seconds)
-    }
-
-    /// Why a worker could die without a trace.
-    pub(in crate::diagnosis) fn why_deaths_are_unseen(&self) -> Option<&'a Trouble> {
-        if self.sample.library_workers.is_current() || self.sample.ways.leases_follow_heartbeats() {
-            return None;
-        }
-        self.sample.workers.trouble()
-    }
-
-    pub(in crate::diagnosis) fn why_heartbeats_are_unread(&self) -> Option<&'a Trouble> {
-        self.sample.library_workers.failure()
-    }
-
     /// Whether this is somebody else's queue, whose workers don't report to pgwake.
     pub(in crate::diagnosis::state) fn reports_no_workers(&self) -> bool {
         let workers = &self.sample.workers;
@@ -57,22 +36,6 @@ impl<'a> Facts<'a> {
         self.worker_sessions().is_some_and(|sessions| sessions.workers > 0)
     }
 
-    pub(in crate::diagnosis::state) fn has_leader(&self) -> bool {
-        self.sample.activity.leader.current().is_some_and(Option::is_some)
-    }
-
-    /// Whether the library's workers elect a leader, and there is none.
-    pub(in crate::diagnosis::state) fn lacks_leader(&self) -> bool {
-        self.sample.activity.leader.current() == Some(&None)
-    }
-
-    /// Whether the workers are known to be gone or throttled, to poll, or to take only some types.
-    pub(in crate::diagnosis) fn is_none_ready_to_claim(&self) -> bool {
-        let mut reports = self.sample.live_reports();
-        !self.reports_no_workers()
-            && !reports.any(|w| w.budget != BudgetState::Waiting && !w.uses_sql() && w.types.is_empty())
-    }
-
     /// Says so if workers are alive, and all of them say that they serve other types or queues.
     pub(in crate::diagnosis) fn why_unserved(&self, job_type: &str) -> Option<String> {
         let roster = self.roster();
@@ -85,89 +48,122 @@ impl<'a> Facts<'a> {
             None => format!("{} alive, but none serves this queue", counted(live.len() as u64, "worker")),
         })
     }
+}
 
-    /// The evidence that workers are there and idle, and that they leave the due jobs alone.
-    pub(in crate::diagnosis) fn why_probably_unserved(&self) -> Option<String> {
-        let still = self.standstill()?;
-        let sessions = self.worker_sessions()?;
-        // The row of a worker that has stopped may count as alive for a while.
-        let is_served = self.roster().alive().any(|worker| {
-            worker.silent_s(self.sample.taken_at) < still.seconds
-                && self.ready_types().any(|of| worker.serves(&of.job_type) == Some(true))
-        });
-        let are_all_dead = self.sample.library_workers.is_current() && !self.has_active_worker();
-        if !still.is_proven
-            || self.retaken_job().is_some()
-            || is_served
-            || are_all_dead
-            || self.about_refused_claims(still).is_some()
-            || !self.reports_no_workers()
-            || self.at_work() > Some(0)
-        {
-            return None;
-        }
-        if self.has_statement_in(still) {
-            return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
-        }
-        if sessions.ended.is_some_and(|ended| ended.has_successor) {
-            return Some(format!(
-                "no job has started for {}, since new sessions replaced others",
-                age(still.seconds)
-            ));
-        }
-        None
+/// Whether a worker that counts as alive says that it serves this type.
+pub(in crate::diagnosis) fn is_served(facts: Facts<'_>, job_type: &str) -> bool {
+    facts.roster().alive().any(|worker| worker.serves(job_type) == Some(true))
+}
+
+/// Why a worker could die without a trace.
+pub(in crate::diagnosis) fn why_deaths_are_unseen<'a>(facts: Facts<'a>) -> Option<&'a Trouble> {
+    if facts.sample.library_workers.is_current() || facts.sample.ways.leases_follow_heartbeats() {
+        return None;
     }
+    facts.sample.workers.trouble()
+}
 
-    /// What's known about the workers, or why nothing is.
-    pub(in crate::diagnosis) fn about_workers(&self) -> String {
-        if let Some(missing) = self.about_missing_workers() {
-            return missing;
-        }
-        let roster = self.roster();
-        if let Some(newest) = roster.alive().max_by_key(|worker| worker.last_heartbeat()) {
-            let workers = counted(roster.alive().count() as u64, "worker");
-            let last = ago(newest.silent_s(self.sample.taken_at));
-            return match newest.report() {
-                Some(_) => format!("the last report of a worker was {last}"),
-                None => format!("{workers} on record, the last heartbeat was {last}"),
-            };
-        }
-        let unrecorded = match (&self.sample.ways.library, self.sample.library_workers.is_current()) {
-            (_, true) => "no worker sends heartbeats".to_owned(),
-            (Some(library), _) if self.sample.library_workers.is_unread() => {
-                match self.sample.activity.leader.current() {
-                    Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
-                    Some(None) => format!("{library} has no leader"),
-                    None => format!("{library} doesn't record its workers here"),
-                }
-            }
-            (Some(_), _) => "the library's workers can't be read".to_owned(),
-            (None, _) => "no worker reports to pgwake".to_owned(),
+pub(in crate::diagnosis) fn why_heartbeats_are_unread<'a>(facts: Facts<'a>) -> Option<&'a Trouble> {
+    facts.sample.library_workers.failure()
+}
+
+pub(in crate::diagnosis::state) fn has_leader(facts: Facts<'_>) -> bool {
+    facts.sample.activity.leader.current().is_some_and(Option::is_some)
+}
+
+/// Whether the library's workers elect a leader, and there is none.
+pub(in crate::diagnosis::state) fn lacks_leader(facts: Facts<'_>) -> bool {
+    facts.sample.activity.leader.current() == Some(&None)
+}
+
+/// Whether the workers are known to be gone or throttled, to poll, or to take only some types.
+pub(in crate::diagnosis) fn is_none_ready_to_claim(facts: Facts<'_>) -> bool {
+    let mut reports = facts.sample.live_reports();
+    !facts.reports_no_workers()
+        && !reports.any(|w| w.budget != BudgetState::Waiting && !w.uses_sql() && w.types.is_empty())
+}
+
+/// The evidence that workers are there and idle, and that they leave the due jobs alone.
+pub(in crate::diagnosis) fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
+    let still = facts.standstill()?;
+    let sessions = facts.worker_sessions()?;
+    // The row of a worker that has stopped may count as alive for a while.
+    let is_served = facts.roster().alive().any(|worker| {
+        worker.silent_s(facts.sample.taken_at) < still.seconds
+            && facts.ready_types().any(|of| worker.serves(&of.job_type) == Some(true))
+    });
+    let are_all_dead = facts.sample.library_workers.is_current() && !facts.has_active_worker();
+    if !still.is_proven
+        || facts.retaken_job().is_some()
+        || is_served
+        || are_all_dead
+        || about_refused_claims(facts, still).is_some()
+        || !facts.reports_no_workers()
+        || facts.at_work() > Some(0)
+    {
+        return None;
+    }
+    if facts.has_statement_in(still) {
+        return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
+    }
+    if sessions.ended.is_some_and(|ended| ended.has_successor) {
+        return Some(format!(
+            "no job has started for {}, since new sessions replaced others",
+            age(still.seconds)
+        ));
+    }
+    None
+}
+
+/// What's known about the workers, or why nothing is.
+pub(in crate::diagnosis) fn about_workers(facts: Facts<'_>) -> String {
+    if let Some(missing) = facts.about_missing_workers() {
+        return missing;
+    }
+    let roster = facts.roster();
+    if let Some(newest) = roster.alive().max_by_key(|worker| worker.last_heartbeat()) {
+        let workers = counted(roster.alive().count() as u64, "worker");
+        let last = ago(newest.silent_s(facts.sample.taken_at));
+        return match newest.report() {
+            Some(_) => format!("the last report of a worker was {last}"),
+            None => format!("{workers} on record, the last heartbeat was {last}"),
         };
-        match self.worker_sessions().filter(|sessions| sessions.workers > 0) {
-            Some(sessions) => {
-                format!("{unrecorded}, but {} may belong to a worker", counted(sessions.workers, "session"))
+    }
+    let unrecorded = match (&facts.sample.ways.library, facts.sample.library_workers.is_current()) {
+        (_, true) => "no worker sends heartbeats".to_owned(),
+        (Some(library), _) if facts.sample.library_workers.is_unread() => {
+            match facts.sample.activity.leader.current() {
+                Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
+                Some(None) => format!("{library} has no leader"),
+                None => format!("{library} doesn't record its workers here"),
             }
-            None => unrecorded,
         }
+        (Some(_), _) => "the library's workers can't be read".to_owned(),
+        (None, _) => "no worker reports to pgwake".to_owned(),
+    };
+    match facts.worker_sessions().filter(|sessions| sessions.workers > 0) {
+        Some(sessions) => {
+            format!("{unrecorded}, but {} may belong to a worker", counted(sessions.workers, "session"))
+        }
+        None => unrecorded,
     }
+}
 
-    /// The process that should make scheduled jobs ready.
-    pub(in crate::diagnosis) fn mover(&self) -> Option<RosterEntry> {
-        self.roster().last_to_beat(Some(self.sample.ways.mover.as_ref()?.role.as_deref()?)).cloned()
-    }
+/// The process that should make scheduled jobs ready.
+pub(in crate::diagnosis) fn mover_status(facts: Facts<'_>) -> Option<RosterEntry> {
+    facts.roster().last_to_beat(Some(facts.sample.ways.mover.as_ref()?.role.as_deref()?)).cloned()
+}
 
-    /// `the dispatcher makes such jobs ready, and none is running`.
-    pub(in crate::diagnosis) fn about_mover(&self) -> String {
-        let Some(mover) = &self.sample.ways.mover else { return "nothing has made them ready".to_owned() };
-        let state = match self.mover() {
-            Some(last) => format!(", and was last seen {}", ago(last.silent_s(self.sample.taken_at))),
-            None if mover.role.is_some() && self.sample.library_workers.is_current() => {
-                ", and none is running".to_owned()
-            }
-            None if self.lacks_leader() => ", and there is no leader".to_owned(),
-            None => String::new(),
-        };
-        format!("{} makes such jobs ready{state}", mover.name)
-    }
+/// `the dispatcher makes such jobs ready, and none is running`.
+pub(in crate::diagnosis) fn about_mover(facts: Facts<'_>) -> String {
+    let Some(mover) = &facts.sample.ways.mover else { return "nothing has made them ready".to_owned() };
+    let state = match mover_status(facts) {
+        Some(last) => format!(", and was last seen {}", ago(last.silent_s(facts.sample.taken_at))),
+        None if mover.role.is_some() && facts.sample.library_workers.is_current() => {
+            ", and none is running".to_owned()
+        }
+        None if lacks_leader(facts) => ", and there is no leader".to_owned(),
+        None => String::new(),
+    };
+    format!("{} makes such jobs ready{state}", mover.name)
 }

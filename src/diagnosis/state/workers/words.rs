@@ -48,19 +48,19 @@ impl Facts<'_> {
         })
     }
 
-    /// Says so if pgwake saw the workers' sessions end, and nothing has shown a worker since.
-    pub(in crate::diagnosis) fn about_ended_sessions(&self) -> Option<String> {
-        Some(about_all_sessions((self.sample.taken_at - self.roster().all_left_at?).as_seconds_f64()))
-    }
-
     /// Says so if all workers have left or are silent, although their rows may still count as alive.
     pub(in crate::diagnosis) fn about_missing_workers(&self) -> Option<String> {
-        self.about_ended_sessions().or_else(|| {
+        about_ended_sessions(*self).or_else(|| {
             let roster = self.roster();
             let last = roster.last_of_all_missing()?;
             self.about_doubt(&last.name, last.status)
         })
     }
+}
+
+/// Says so if pgwake saw the workers' sessions end, and nothing has shown a worker since.
+pub(in crate::diagnosis) fn about_ended_sessions(facts: Facts<'_>) -> Option<String> {
+    Some(about_all_sessions((facts.sample.taken_at - facts.roster().all_left_at?).as_seconds_f64()))
 }
 
 fn about_all_sessions(ended_s: f64) -> String {

@@ -11,6 +11,7 @@ mod waits;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::diagnosis::describe_chain;
 use crate::tui::{Role, Ui, paint};
 use lanes::{Lanes, Window};
 
@@ -54,7 +55,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 
 /// Says in one line which link is missing between a commit and its claim, or how long they take. Returns the rest of the area.
 fn draw_chain(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    let chain = ui.app.finding_facts(ui.now).and_then(|facts| facts.describe_chain());
+    let chain = ui.app.finding_facts(ui.now).and_then(describe_chain);
     let Some(chain) = chain else { return area };
     if area.height <= ONE_JOB {
         return area;
