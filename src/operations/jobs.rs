@@ -212,10 +212,13 @@ async fn find_case(
     let state = match which {
         Which::All(only) if action.unblocks(only.state) => only.state,
         Which::Job(id) if runs_blocked || matches!(action, JobAction::Retry | JobAction::GiveUp) => {
-            match queue.job(session, id, false).await {
+            let job = match queue.job(session, id, false).await {
                 Err(e) if e.is_about_a_row() => None,
-                found => found?.and_then(|job| job.row.state),
-            }
+                found => found?,
+            };
+            return Ok(
+                job.map_or(queue.usual_case(action), |job| one_job::case_of(queue, action, &job.row))
+            );
         }
         // A library may revive cancelled jobs even though it can't retry failed ones.
         Which::All(only) if only.cancelled && queue.action_refusal(action).is_some() => {
@@ -228,5 +231,5 @@ async fn find_case(
         }
         _ => None,
     };
-    Ok(ActionCase::of(action, state))
+    Ok(if state.is_some() { ActionCase::of(action, state) } else { queue.usual_case(action) })
 }

@@ -4,10 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
 use super::batches::{NAMED, Tally};
-use super::one_job::{DECLINED, Scene, add_live, changed_text, describe};
+use super::one_job::{DECLINED, Scene, add_live, case_of, changed_text, describe};
 use crate::model::{
-    ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Preview, ShownJob,
-    Sink,
+    ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, ListedJob, Preview, ShownJob, Sink,
 };
 use crate::postgres::Error;
 use crate::queue::Fate;
@@ -73,11 +72,10 @@ fn was_added_in_time(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> boo
 }
 
 fn refusal(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> Option<String> {
-    let state: Option<JobState> = facts.row.state;
-    if let Some(why) = scene.queue.case_refusal(ActionCase::of(scene.action, state)) {
+    if let Some(why) = scene.queue.case_refusal(case_of(scene.queue, scene.action, &facts.row)) {
         return Some(format!("can't do that here: {why}"));
     }
-    if let Some(why) = scene.state_refusal(state) {
+    if let Some(why) = scene.state_refusal(&facts.row) {
         return Some(why);
     }
     let warning = scene.live_warning(facts).filter(|_| !only.live)?;

@@ -62,6 +62,16 @@ pub(super) async fn preview(
         let how = if is_same { String::new() } else { format!(" {effect}") };
         preview.warnings.push(format!("This includes {cancelled}.{how}"));
     }
+    let at_limit =
+        jobs.iter().filter(|job| ActionCase::of(action, job.state) == ActionCase::RetryAtLimit).count();
+    if at_limit > 0 && queue.usual_case(action) != ActionCase::RetryAtLimit {
+        let effect = queue.case(ActionCase::RetryAtLimit).effect.as_deref().unwrap_or_default();
+        let effect = effect.replacen("It ", "Each ", 1);
+        preview.warnings.push(format!(
+            "This includes {} with no attempt left. {effect}",
+            counted(at_limit as u64, "waiting job")
+        ));
+    }
     let mut reasons = Vec::from_iter(caveats::left_out(session, queue, action, only).await?);
     if TimeRange::both_of(only, now).iter().any(TimeRange::is_empty) {
         reasons.push("the range is empty, because it doesn't start before it ends".to_owned());

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::Tally;
-use crate::model::{Hindrance, JobAction, JobFacts, JobState, Preview};
+use crate::model::{Hindrance, JobAction, JobFacts, JobRow, JobState, Preview};
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
 use crate::queue::profile::ActionCase;
@@ -41,7 +41,11 @@ impl Scene<'_> {
     }
 
     /// Why the action isn't for a job in this state.
-    pub(super) fn state_refusal(self, state: Option<JobState>) -> Option<String> {
+    pub(super) fn state_refusal(self, job: &JobRow) -> Option<String> {
+        let state = job.state;
+        if self.action == JobAction::Retry && self.queue.is_at_limit(job) {
+            return None;
+        }
         if self.action.unblocks(state) && self.queue.case(ActionCase::RunNowBlocked).is_offered() {
             return None;
         }
@@ -85,6 +89,14 @@ impl Scene<'_> {
     }
 }
 
+/// The case that says whether the table allows this action on this job.
+pub(super) fn case_of(queue: &Queue, action: JobAction, job: &JobRow) -> ActionCase {
+    match ActionCase::of(action, job.state) {
+        ActionCase::RetryAtLimit if !queue.is_at_limit(job) => queue.usual_case(action),
+        case => case,
+    }
+}
+
 /// How to insist on an action that has a [`Scene::live_warning`].
 pub(crate) fn add_live(action: JobAction) -> &'static str {
     if action == JobAction::GiveUp {
@@ -121,7 +133,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
     if let Some(error) = facts.row.error.clone() {
         add("error", error);
     }
-    if let Some(why) = scene.state_refusal(facts.row.state) {
+    if let Some(why) = scene.state_refusal(&facts.row) {
         preview.refusal = Some(scene.with_job_in_the_way(why, id, &facts).await);
     }
     if scene.action == JobAction::GiveUp

@@ -179,7 +179,10 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
             let action = binding.action.on_whole_list();
             app.jobs().iter().any(|job| action.is_some_and(|action| action.applies_to(job.state)))
         }
-        Action::RetryAll => app.sample().is_none_or(|s| s.counts.failed.exact_value() != Some(&0)),
+        Action::RetryAll => {
+            app.sample().is_none_or(|s| s.counts.failed.exact_value() != Some(&0))
+                || app.jobs().iter().any(|job| app.adds_attempt(JobAction::Retry, job))
+        }
         Action::ReleaseExpired if app.list() == List::Jobs => false,
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),

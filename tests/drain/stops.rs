@@ -143,3 +143,25 @@ async fn pgwake_work_warns_once_and_rows_at_the_limit_are_not_to_be_retried() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retry_gives_one_more_attempt_to_rows_at_the_limit_and_leaves_other_waiting_rows_alone() {
+    for hold in ["hold = 'row-lock'\nattempt_limit = 3", &BY_MARKER.replace('9', "3")] {
+        let scene = outbox(6, hold).await;
+        scene.sql("update outbox set attempts = least(id, 4), error = 'token expired' where id < 6").await;
+        let profile = scene.file("profile.toml");
+        let place = ["-d", scene.db.conninfo(), "--profile", profile.to_str().unwrap()];
+        let job = |words: &[&str]| run(&[&["job"], words, &place].concat(), &[], "");
+        let attempts = "select string_agg(attempts::text, ' ' order by id) from outbox";
+
+        let shown = job(&["3"]);
+        assert!(shown.out.contains("no attempt left") && shown.out.contains("job retry 3"), "{shown:?}");
+        assert!(!job(&["2"]).out.contains("no attempt left"));
+        let refused = job(&["retry", "2", "--yes"]);
+        assert!(refused.code != 0 && format!("{refused:?}").contains("only a failed job"), "{refused:?}");
+        assert_eq!(job(&["retry", "3", "--yes"]).code, 0);
+        assert_eq!(scene.text(attempts).await, "1 2 2 4 4 0");
+        let by_cause = job(&["retry", "--cause", "token expired", "--yes"]);
+        assert_eq!(scene.text(attempts).await, "1 2 2 2 2 0", "{by_cause:?}");
+    }
+}

@@ -97,7 +97,11 @@ pub(in crate::diagnosis) fn with_damage(
     if !row.subject.is_empty() {
         row.title = format!("{} {}", row.subject, row.title);
     }
-    let failed = failed_since(facts, &row, since);
+    let mut failed = failed_since(facts, &row, since);
+    if failed.jobs == 0 && at_limit.jobs > 0 {
+        // A waiting row may not say when it failed.
+        failed.set.ended_since = None;
+    }
     let mut parts = Vec::new();
     if failed.jobs > 0 {
         parts.push(format!("{} failed for good", failed.quality.count(failed.jobs)));
@@ -129,6 +133,7 @@ pub(in crate::diagnosis) fn with_damage(
         damage: parts.join(", "),
         jobs: failed.jobs + retrying.jobs + at_limit.jobs + left_behind,
         failed_jobs: failed.jobs,
+        jobs_at_limit: at_limit.jobs,
         set: Some(failed.set),
         ..row
     }

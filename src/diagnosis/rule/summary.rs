@@ -28,6 +28,8 @@ pub(crate) struct Summary {
     pub set: Option<JobMatch>,
     /// So many jobs of the set have failed for good.
     pub failed_jobs: u64,
+    /// The waiting jobs that have no attempt left.
+    pub jobs_at_limit: u64,
     /// Whether the set is most of a very large backlog.
     pub is_flood: bool,
     /// Whether the workers are getting through the set, so that giving up isn't the first thing to do.
@@ -153,7 +155,7 @@ impl Summary {
             {
                 self.unblocking.clone()
             }
-            JobAction::Retry if self.failed_jobs == 0 => None,
+            JobAction::Retry if self.failed_jobs + self.jobs_at_limit == 0 => None,
             _ => self.set.as_ref()?.for_action(action),
         }
     }

@@ -342,6 +342,15 @@ pub struct JobRow {
     pub ran_s: Option<f64>,
 }
 
+impl JobRow {
+    /// Whether it waits, although it has had the profile's `attempt_limit`. A limit in its own row goes first.
+    pub(crate) fn is_at_limit(&self, attempt_limit: Option<u32>) -> bool {
+        matches!(self.state, Some(JobState::Ready | JobState::Scheduled))
+            && self.max_attempts.is_none()
+            && attempt_limit.is_some_and(|limit| self.attempts >= Some(limit.into()))
+    }
+}
+
 /// The payload of a job. It's only read if someone asks for it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Payload {

@@ -72,6 +72,9 @@ pub struct Ways {
     /// A sentence for the user, if pgwake reads no schedules.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lack_of_schedules: Option<String>,
+    /// The application doesn't take a waiting job that has had this many attempts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub attempt_limit: Option<u32>,
     /// The actions that the profile doesn't offer.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<JobAction>,

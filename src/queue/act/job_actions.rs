@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use tokio_postgres::Row;
 
 use super::saved::Saver;
-use crate::model::{JobAction, JobState, ShownJob};
+use crate::model::{JobAction, JobRow, JobState, ShownJob};
 use crate::postgres::{Error, Param, Session, column, count_column, texts_column};
 use crate::queue::Queue;
 use crate::queue::profile::{ActionCase, ActionSql};
@@ -170,7 +170,12 @@ pub(crate) fn by_case(action: JobAction, jobs: &[ShownJob]) -> impl Iterator<Ite
 
 impl Queue {
     pub fn action_refusal(&self, action: JobAction) -> Option<String> {
-        self.case_refusal(ActionCase::of(action, None))
+        self.case_refusal(self.usual_case(action))
+    }
+
+    /// Whether the job waits, although it has had the profile's `attempt_limit`.
+    pub(crate) fn is_at_limit(&self, job: &JobRow) -> bool {
+        job.is_at_limit(self.inner.library.attempt_limit)
     }
 
     pub(crate) fn case_refusal(&self, case: ActionCase) -> Option<String> {
@@ -197,6 +202,10 @@ impl Queue {
         Some(clean(&format!("delete from {} t where {}", self.profile().relation(), jobs.join(" or "))))
     }
 
+    pub(crate) fn usual_case(&self, action: JobAction) -> ActionCase {
+        self.inner.library.usual_case(action)
+    }
+
     pub(crate) fn case(&self, case: ActionCase) -> &ActionSql {
         self.inner.library.case(case)
     }
@@ -215,7 +224,7 @@ impl Queue {
     }
 
     pub fn change_sql(&self, action: JobAction) -> &str {
-        self.case_sql(ActionCase::of(action, None))
+        self.case_sql(self.usual_case(action))
     }
 
     pub(crate) fn case_sql(&self, case: ActionCase) -> &str {

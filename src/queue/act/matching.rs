@@ -74,6 +74,9 @@ impl Queue {
             }
             _ => {}
         }
+        if action == JobAction::Retry {
+            candidates.push(Candidates::Of(ActionCase::RetryAtLimit));
+        }
         let mut found = self.find_matches(session, &candidates, only, limit).await?;
         let most = usize::try_from(limit).unwrap_or(usize::MAX);
         found.more |= found.jobs.len() > most;

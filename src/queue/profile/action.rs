@@ -22,6 +22,8 @@ text_enum! {
         GiveUpBlocked = "give_up_blocked",
         GiveUpRunning = "give_up_running",
         RunNowBlocked = "run_now_blocked",
+        /// For waiting jobs that have had a layout's `attempt_limit`. No profile has a section for it.
+        RetryAtLimit = "retry_at_limit",
     }
 }
 
@@ -30,6 +32,7 @@ impl ActionCase {
     pub fn of(action: JobAction, state: Option<JobState>) -> Self {
         match (action, state) {
             (JobAction::Retry, Some(JobState::Cancelled)) => Self::RetryCancelled,
+            (JobAction::Retry, Some(JobState::Ready | JobState::Scheduled)) => Self::RetryAtLimit,
             (JobAction::GiveUp, Some(JobState::Blocked)) => Self::GiveUpBlocked,
             (JobAction::GiveUp, Some(JobState::Running)) => Self::GiveUpRunning,
             (JobAction::RunNow, Some(JobState::Blocked)) => Self::RunNowBlocked,
@@ -43,7 +46,7 @@ impl ActionCase {
     pub fn action(self) -> JobAction {
         match self {
             Self::Release => JobAction::Release,
-            Self::Retry | Self::RetryCancelled => JobAction::Retry,
+            Self::Retry | Self::RetryCancelled | Self::RetryAtLimit => JobAction::Retry,
             Self::GiveUp | Self::GiveUpBlocked | Self::GiveUpRunning => JobAction::GiveUp,
             Self::RunNow | Self::RunNowBlocked => JobAction::RunNow,
         }
@@ -51,9 +54,10 @@ impl ActionCase {
 
     pub(crate) fn states(self) -> impl Iterator<Item = JobState> {
         let action = self.action();
-        let all = match self {
+        let all: &[JobState] = match self {
             Self::GiveUpRunning => &[JobState::Running],
             Self::RunNowBlocked => &[JobState::Blocked],
+            Self::RetryAtLimit => &[JobState::Ready, JobState::Scheduled],
             _ => action.states(),
         };
         all.iter().copied().filter(move |state| Self::of(action, Some(*state)) == self)
@@ -190,9 +194,24 @@ static LEAVES_BLOCKED: LazyLock<ActionSql> = LazyLock::new(|| {
     ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
 });
 
+/// Stands for a table without an `attempt_limit`.
+static LEAVES_WAITING: LazyLock<ActionSql> = LazyLock::new(|| ActionSql {
+    refuse: Some("only a failed job can be retried".to_owned()),
+    ..ActionSql::default()
+});
+
 impl Library {
     pub fn action(&self, action: JobAction) -> &ActionSql {
-        self.case(ActionCase::of(action, None))
+        self.case(self.usual_case(action))
+    }
+
+    /// In a table without failed jobs, a retry is for those that have no attempt left.
+    pub(in crate::queue) fn usual_case(&self, action: JobAction) -> ActionCase {
+        let is_only_retry = !self.retry.is_offered() && self.case(ActionCase::RetryAtLimit).is_offered();
+        match action {
+            JobAction::Retry if is_only_retry => ActionCase::RetryAtLimit,
+            _ => ActionCase::of(action, None),
+        }
     }
 
     pub fn case(&self, case: ActionCase) -> &ActionSql {
@@ -204,6 +223,7 @@ impl Library {
             ActionCase::RetryCancelled => self.retry_cancelled.as_ref().unwrap_or(&self.retry),
             ActionCase::GiveUpBlocked => self.give_up_blocked.as_ref().unwrap_or(&self.give_up),
             ActionCase::RunNowBlocked => self.run_now_blocked.as_ref().unwrap_or(&LEAVES_BLOCKED),
+            ActionCase::RetryAtLimit => self.retry_at_limit.as_ref().unwrap_or(&LEAVES_WAITING),
             ActionCase::GiveUpRunning => match &self.give_up_running {
                 Some(section) => section,
                 None if self.give_up.is_offered() => &LEAVES_RUNNING,
@@ -219,6 +239,7 @@ impl Library {
             &mut self.give_up_blocked,
             &mut self.give_up_running,
             &mut self.run_now_blocked,
+            &mut self.retry_at_limit,
         ];
         sections.into_iter().chain(optional.into_iter().flatten())
     }

@@ -96,6 +96,7 @@ impl<'a> LayoutSql<'a> {
             library.retry_cancelled = Some(retry_cancelled);
         }
         (library.retry, library.give_up, library.run_now) = (retry, self.give_up(), run_now);
+        library.retry_at_limit = self.retry_at_limit();
         // Giving up clears the lease.
         library.give_up_running = Some(library.give_up.clone());
         library.job.given_up = self.is_given_up();
@@ -227,6 +228,21 @@ impl<'a> LayoutSql<'a> {
         }
         action.warning = (!warnings.is_empty()).then(|| warnings.join(" "));
         action
+    }
+
+    /// `None` unless the profile has an `attempt_limit`.
+    fn retry_at_limit(self) -> Option<ActionSql> {
+        let (made, limit) = (self.number(Role::Attempts)?, self.layout.stated_limit()?);
+        let mut update = Update::at(self, Transition::Retry);
+        update.set(made, (limit - 1).to_string());
+        update.make_due();
+        let mut effect = "It gets one more attempt, and is due now.".to_owned();
+        if update.value_of(made) == "0" && limit > 1 {
+            effect = "It becomes due now. Its attempts start from 0.".to_owned();
+        } else if update.value_of(made) == made.sql() {
+            return Some(refuse(&format!("a retry may not write {}", clean(&made.name))));
+        }
+        Some(update.into_action(&effect, "no column can be written"))
     }
 
     fn waits_since_creation(self) -> bool {

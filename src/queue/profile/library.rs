@@ -169,6 +169,9 @@ pub struct Library {
     pub run_now: ActionSql,
     /// Revives a cancelled job. `None`: `retry` does.
     pub retry_cancelled: Option<ActionSql>,
+    /// Gives one more attempt to a waiting job that has had its `attempt_limit`.
+    #[serde(skip)]
+    pub(in crate::queue) retry_at_limit: Option<ActionSql>,
     /// Gives up a blocked job. `None`: `give_up` does.
     pub give_up_blocked: Option<ActionSql>,
     /// Gives up a running job. `None`: that's refused.

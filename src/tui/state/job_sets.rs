@@ -2,7 +2,7 @@
 
 use super::listing::lists::List;
 use super::{App, JobsView, Screen};
-use crate::model::{JobAction, JobMatch, JobState, Which};
+use crate::model::{JobAction, JobMatch, JobRow, JobState, Which};
 
 /// The error is a notice for the footer.
 pub(super) type Chosen = Result<Which, String>;
@@ -14,18 +14,26 @@ fn all(only: JobMatch) -> Chosen {
 }
 
 impl App {
+    /// Whether this would give one more attempt to a waiting job of the shown queue.
+    pub(crate) fn adds_attempt(&self, action: JobAction, job: &JobRow) -> bool {
+        action == JobAction::Retry
+            && job.is_at_limit(self.sample().and_then(|sample| sample.ways.attempt_limit))
+    }
+
     /// Whether the selected row has jobs that this action is likely to be meant for.
     pub(crate) fn row_has(&self, action: JobAction) -> bool {
         match self.list() {
             _ if self.screen == Screen::WakeUps => false,
-            List::Jobs => self.selected_job().is_some_and(|job| action.applies_to(job.state)),
+            List::Jobs => self
+                .selected_job()
+                .is_some_and(|job| action.applies_to(job.state) || self.adds_attempt(action, job)),
             List::Leases => action == JobAction::Release && self.selected_lease().is_some(),
             List::Workers => {
                 let holder = self.selected_worker().and_then(|line| self.holder_named(&line.name));
                 action == JobAction::Release && holder.is_some_and(|holder| holder.held > 0)
             }
             List::Causes => self.selected_cause().is_some_and(|cause| match action {
-                JobAction::Retry => cause.jobs > 0,
+                JobAction::Retry => cause.jobs + cause.at_limit > 0,
                 JobAction::GiveUp | JobAction::RunNow => cause.retrying + cause.at_limit > 0,
                 JobAction::Release => false,
             }),
@@ -34,7 +42,7 @@ impl App {
                     line.jobs.map(|jobs| jobs.is_some_and(|jobs| jobs > 0));
                 match action {
                     JobAction::Release => self.has_stuck_job(&line.job_type),
-                    JobAction::Retry => failed,
+                    JobAction::Retry => failed || line.at_limit > 0,
                     JobAction::GiveUp => ready || scheduled,
                     JobAction::RunNow => scheduled,
                 }
@@ -84,6 +92,9 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
             all(JobMatch { type_title: name, ..only })
         }
         List::Leases => one_job(action, id, Some(JobState::Running)),
+        List::Jobs if app.selected_job().is_some_and(|job| app.adds_attempt(action, job)) => {
+            Ok(Which::Job(id))
+        }
         List::Jobs => one_job(action, id, app.selected_job().and_then(|job| job.state)),
         List::Tiles => Err(format!("select a lease holder or a type to {} its jobs", action.word())),
         _ => Err("no job is selected".to_owned()),

@@ -85,7 +85,7 @@ fn would_work(ui: Ui<'_>, view: &JobView, job: &JobFacts, action: JobAction) -> 
         (JobAction::Retry, Some(JobState::Cancelled)) => false,
         _ => is_refused(sample, Action::Job(action)),
     });
-    action.applies_by_id(state) && !is_refused
+    (action.applies_by_id(state) || ui.app.adds_attempt(action, &job.row)) && !is_refused
 }
 
 /// Keys for the details of a job: the payload, and the actions that fit its state.

@@ -50,7 +50,7 @@ impl LibraryBuilder<'_> {
     /// A plain update also returns `returning`, and the columns in `more` follow the usual ones.
     pub(super) fn change(&self, case: ActionCase, returning: &str, more: &str) -> Option<Statement> {
         let (action, sql) = (case.action(), self.l.case(case));
-        let mut further = String::new();
+        let mut further = self.also_in(case);
         if action == JobAction::Release {
             further += &format!(" and ({LIVE} or {})", self.is_expired());
         }
@@ -76,7 +76,7 @@ impl LibraryBuilder<'_> {
 
     pub(super) fn foresee(&self, case: ActionCase) -> Option<Statement> {
         let sql = self.l.case(case);
-        let shown = self.shown_rows(case, &self.matched_rules(sql), "");
+        let shown = self.shown_rows(case, &self.matched_rules(sql), &self.also_in(case));
         if shown.is_empty() {
             return None;
         }

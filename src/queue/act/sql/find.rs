@@ -39,7 +39,13 @@ impl LibraryBuilder<'_> {
 
     /// Counts what has become of the retried jobs with the `WANTED_IDS`.
     pub(in crate::queue::act) fn outcomes(&self) -> Statement {
-        Statement::new(&fill!("find/outcomes.sql", job = self.job_with_id("wanted.id", false)))
+        let mut is_at_limit = "false".to_owned();
+        if let Some(limit) = self.l.attempt_limit {
+            is_at_limit = format!(
+                "(j.state in ('ready', 'scheduled') and j.attempts >= {limit} and j.most is null) is true"
+            );
+        }
+        Statement::new(&fill!("find/outcomes.sql", is_at_limit, job = self.job_with_id("wanted.id", false)))
     }
 
     /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled and running jobs are found
@@ -61,9 +67,17 @@ impl LibraryBuilder<'_> {
         let also = match (case, &self.l.job.given_up) {
             (ActionCase::Release, _) => format!(" and ({LIVE} or {})", self.is_expired()),
             (ActionCase::Retry, Some(given_up)) => format!(" and ({given_up}) is not true"),
-            _ => String::new(),
+            _ => self.also_in(case),
         };
         self.matching_where(case, &also, missing, additions)
+    }
+
+    /// What a case asks of a job besides its state, as further conditions.
+    pub(super) fn also_in(&self, case: ActionCase) -> String {
+        match self.is_at_limit_in(JobState::Ready) {
+            Some(is_at_limit) if case == ActionCase::RetryAtLimit => format!(" and {is_at_limit}"),
+            _ => String::new(),
+        }
     }
 
     /// Finds the failed jobs that a person gave up.

@@ -65,10 +65,6 @@ impl Hits {
 
     /// The jobs that have failed or wait for a retry, by cause. The largest come first.
     pub(in crate::queue::observe) fn causes(&self, attempt_limit: Option<u32>) -> Vec<Cause> {
-        let is_at_limit = |job: &JobRow| {
-            job.max_attempts.is_none()
-                && attempt_limit.is_some_and(|limit| job.attempts >= Some(limit.into()))
-        };
         let mut by_cause: BTreeMap<String, Vec<&Hit>> = BTreeMap::new();
         for state in [JobState::Failed, JobState::Ready, JobState::Scheduled] {
             for hit in self.by_state.get(&Some(state)).into_iter().flatten() {
@@ -81,7 +77,7 @@ impl Hits {
                 hits.into_iter().partition(|it| it.job.state == Some(JobState::Failed));
             let described = if failed.is_empty() { &retrying } else { &failed };
             let Some(last) = described.iter().max_by_key(|it| it.job.ended) else { continue };
-            let at_limit = retrying.iter().filter(|it| is_at_limit(&it.job)).count() as u64;
+            let at_limit = retrying.iter().filter(|it| it.job.is_at_limit(attempt_limit)).count() as u64;
             causes.push(Cause {
                 cause,
                 example: Some(in_full(&last.error)).filter(|text| !text.is_empty()),

@@ -76,7 +76,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// The condition that a waiting job has had the profile's `attempt_limit`.
-    pub(super) fn is_at_limit_in(&self, state: JobState) -> Option<String> {
+    pub(in crate::queue) fn is_at_limit_in(&self, state: JobState) -> Option<String> {
         let limit =
             self.l.attempt_limit.filter(|_| matches!(state, JobState::Ready | JobState::Scheduled))?;
         let own_limit = self.l.job.max_attempts.as_deref().unwrap_or("null");

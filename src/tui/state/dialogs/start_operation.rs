@@ -98,7 +98,10 @@ pub(in crate::tui::state) fn on_job(
         return None;
     }
     let facts = view.detail.as_ref().and_then(|detail| detail.found.value()).and_then(Option::as_ref);
-    let chosen = one_job(action, view.id, facts.and_then(|facts| facts.row.state));
+    let chosen = match facts {
+        Some(facts) if app.adds_attempt(action, &facts.row) => Ok(Which::Job(view.id)),
+        _ => one_job(action, view.id, facts.and_then(|facts| facts.row.state)),
+    };
     match chosen {
         Ok(which) => on_queues_jobs(app, view.queue, action, which, now),
         Err(_) => on_jobs(app, action, chosen, now),

@@ -29,6 +29,8 @@ pub struct TypeLine {
     pub(crate) given_up: Option<u64>,
     /// The jobs whose last attempt has failed, and that will run again.
     pub(crate) retrying: u64,
+    /// The waiting jobs that have no attempt left.
+    pub(crate) at_limit: u64,
     pub blocked: Option<u64>,
     pub cancelled: Option<u64>,
     /// Seconds since the oldest ready job became due.
@@ -70,6 +72,7 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
                 _ => {}
             }
             line.retrying += t.retrying.saturating_sub(t.at_limit);
+            line.at_limit += t.at_limit;
             line.times = t.times.unwrap_or(line.times);
         }
     }
