@@ -165,3 +165,17 @@ async fn a_retry_gives_one_more_attempt_to_rows_at_the_limit_and_leaves_other_wa
         assert_eq!(scene.text(attempts).await, "1 2 2 2 2 0", "{by_cause:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_trial_shows_both_outputs_and_warns_of_plain_curl() {
+    let scene = outbox(3, BY_MARKER).await;
+    let profile = scene.file("profile.toml");
+    let mut screen = start(&scene, &["--profile", profile.to_str().unwrap()]);
+    let line = "curl() { echo $((400 + 1)) expired; echo $((6 * 7)) bytes >&2; }; curl -sS\r";
+    answer(&mut screen, &[("3 ready", "w"), ("run one job", line)]);
+    let shown = screen.wait_for("go on with all jobs");
+    assert!(
+        ["401 expired", "42 bytes", "Without --fail"].iter().all(|text| shown.contains(text)),
+        "{shown}"
+    );
+}

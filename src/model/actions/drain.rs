@@ -95,6 +95,9 @@ pub struct FirstJob {
     /// The end of the command's standard error after a success. After a failure, it's in `outcome`.
     #[serde(skip)]
     pub stderr: String,
+    /// The end of the command's standard output.
+    #[serde(skip)]
+    pub stdout: String,
     /// The values may be secret, so recordings leave them out.
     #[serde(skip)]
     pub changes: Vec<ColumnChange>,

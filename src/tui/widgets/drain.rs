@@ -111,9 +111,21 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
 fn job_rows(ui: Ui<'_>, job: &FirstJob, cells: usize) -> Rows {
     let mut rows = Rows::new();
     push_wrapped(ui, &mut rows, &job.outcome, if job.is_done { Role::Text } else { Role::Warn }, cells);
-    if !job.stderr.is_empty() {
-        push_wrapped(ui, &mut rows, "The command wrote to standard error:", Role::Text, cells);
-        push_last_rows(ui, &mut rows, &job.stderr, cells);
+    if job.is_done && ui.app.setup().runs.as_deref().is_some_and(has_curl_without_fail) {
+        let warning = "Without --fail, curl exits with 0 even if the server refuses a request. Such a job is marked as done.";
+        push_wrapped(ui, &mut rows, warning, Role::Warn, cells);
+    }
+    for (name, output) in [("output", &job.stdout), ("error", &job.stderr)] {
+        if !output.is_empty() {
+            push_wrapped(
+                ui,
+                &mut rows,
+                &format!("The command wrote to standard {name}:"),
+                Role::Text,
+                cells,
+            );
+            push_last_rows(ui, &mut rows, output, cells);
+        }
     }
     if !job.changes.is_empty() {
         let names =
@@ -146,4 +158,42 @@ fn push_last_rows(ui: Ui<'_>, rows: &mut Rows, output: &str, cells: usize) {
         all.splice(..=all.len() - MOST, [vec![ui.piece("…", Role::Dim)]]);
     }
     rows.extend(all);
+}
+
+/// Whether the line has the word `curl`, and no option after it that makes curl fail on an HTTP error.
+fn has_curl_without_fail(line: &str) -> bool {
+    let is_in_word = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+    let mut words = line.split(|c| !is_in_word(c)).skip_while(|word| *word != "curl").peekable();
+    let makes_it_fail = |word: &str| match word.strip_prefix('-') {
+        Some("-fail" | "-fail-with-body") => true,
+        Some(letters) => letters.contains('f') && letters.chars().all(|c| c.is_ascii_alphanumeric()),
+        None => false,
+    };
+    words.peek().is_some() && !words.any(makes_it_fail)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_curl_without_fail;
+
+    #[test]
+    fn only_curl_without_an_option_to_fail_gets_a_warning() {
+        for line in [
+            "curl -sS -d @- http://a/b-f",
+            "/usr/bin/curl -F file=@- http://a",
+            "test -f token && curl --form a=b --fail-early http://a",
+            "bash -c \"jq .|curl http://a\"",
+        ] {
+            assert!(has_curl_without_fail(line), "{line}");
+        }
+        for line in [
+            "curl -f http://a",
+            "curl http://a -sSfL4",
+            "curl --fail-with-body http://a",
+            "./curl.sh",
+            "./send",
+        ] {
+            assert!(!has_curl_without_fail(line), "{line}");
+        }
+    }
 }

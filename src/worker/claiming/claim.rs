@@ -9,7 +9,7 @@ use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, Job, JobFilter, Mark, 
 use crate::worker::finishing::inflight::cleanup_time;
 use crate::worker::row_lock::{Taken, Watch, default_time_limit};
 use crate::worker::run::{CONTENDED_PAUSE, HandlerResult, Run};
-use crate::worker::running::exec::STDERR;
+use crate::worker::running::exec::TRIAL_OUTPUT;
 use crate::worker::running::row_file::ROW;
 use crate::worker::served_queue::ServedQueue;
 use crate::worker::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
@@ -328,7 +328,7 @@ impl Run {
                     HandlerResult { key, job_type, result, took: began.elapsed() }
                 };
                 match &self.trial {
-                    Some(trial) => tasks.spawn(STDERR.scope(trial.stderr.clone(), run)),
+                    Some(trial) => tasks.spawn(TRIAL_OUTPUT.scope(trial.output.clone(), run)),
                     None => tasks.spawn(run),
                 }
             });

@@ -113,9 +113,9 @@ impl Exec {
         self.groups.kill_all();
     }
 
-    fn command(&self, job: &Job) -> Command {
+    fn command(&self, job: &Job, stdout: Stdio) -> Command {
         let mut command = Command::new(&self.program);
-        command.args(&self.args).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+        command.args(&self.args).stdin(Stdio::piped()).stdout(stdout).stderr(Stdio::piped());
         let number = |n: Option<i64>| n.map(|n| n.to_string());
         for (name, value) in [
             ("PGWAKE_QUEUE", Some(job.queue.clone())),
@@ -144,8 +144,9 @@ impl Exec {
 
 impl Handler for Exec {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
-        let tail = STDERR.try_with(Tail::clone).unwrap_or_default();
-        let mut command = self.command(&job);
+        let trial = TRIAL_OUTPUT.try_with(Output::clone).ok();
+        let mut command = self.command(&job, if trial.is_some() { Stdio::piped() } else { Stdio::null() });
+        let Output { stdout: stdout_tail, stderr: tail } = trial.unwrap_or_default();
         let row = row_file::write().map_err(|e| {
             HandlerError::later(format!("the job's row could not be written to a file: {e}"))
         })?;
@@ -157,6 +158,9 @@ impl Handler for Exec {
             let mut pipes = JoinSet::new();
             if let Some(stderr) = child.stderr.take() {
                 pipes.spawn(read_tail(stderr, tail.clone()));
+            }
+            if let Some(stdout) = child.stdout.take() {
+                pipes.spawn(read_tail(stdout, stdout_tail));
             }
             if let Some(mut stdin) = child.stdin.take() {
                 // A command that doesn't read its input ends this task when it exits and closes the pipe.
@@ -190,12 +194,18 @@ impl Handler for Exec {
     }
 }
 
-/// The last [`TAIL`] bytes of standard error.
+/// The last [`TAIL`] bytes of an output.
 pub(crate) type Tail = Arc<Mutex<VecDeque<u8>>>;
 
+#[derive(Clone, Default)]
+pub(crate) struct Output {
+    pub stdout: Tail,
+    pub stderr: Tail,
+}
+
 tokio::task_local! {
-    /// Where a trial gets the standard error of its job.
-    pub(crate) static STDERR: Tail;
+    /// Where a trial gets the output of its job.
+    pub(crate) static TRIAL_OUTPUT: Output;
 }
 
 pub(super) fn text_of(tail: &Tail) -> String {

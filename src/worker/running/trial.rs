@@ -1,6 +1,6 @@
 //! A worker's run of only one job, and what that did to the job's row.
 
-use super::exec::{Tail, text_of};
+use super::exec::{Output, text_of};
 use crate::model::{ColumnChange, FirstJob};
 use crate::postgres::Session;
 use crate::queue::{Queue, RowExcerpt};
@@ -12,7 +12,7 @@ pub(crate) struct Trial {
     job: Option<TriedJob>,
     /// Why the job wasn't done, or why no job could be claimed.
     pub error: Option<String>,
-    pub stderr: Tail,
+    pub output: Output,
 }
 
 struct TriedJob {
@@ -60,8 +60,9 @@ impl Trial {
         };
         let outcome = format!("Job {} of {} {what}.", clean(&job.id), queue.name());
         let mut report = FirstJob { outcome, is_done: summary.done > 0, ..FirstJob::default() };
+        report.stdout = without_secrets(text_of(&self.output.stdout).trim());
         if report.is_done {
-            report.stderr = without_secrets(text_of(&self.stderr).trim());
+            report.stderr = without_secrets(text_of(&self.output.stderr).trim());
         }
         let after = match session {
             Some(session) => queue.row_excerpt(session, &job.id).await.ok(),
