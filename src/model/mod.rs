@@ -31,7 +31,7 @@ mod workers;
 pub(crate) use actions::deed::{Deed, OwnDeed, Resumed};
 #[doc(hidden)]
 pub use actions::drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
-pub(crate) use actions::drain::{DueType, DueTypes, FailedRuns, LeftOut, UnrecordedFailure};
+pub(crate) use actions::drain::{DrainProgress, DueType, DueTypes, FailedRuns, LeftOut, UnrecordedFailure};
 #[doc(hidden)]
 pub use actions::{operation::*, table_reading::*};
 #[doc(hidden)]

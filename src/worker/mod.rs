@@ -43,6 +43,7 @@ use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::try_join;
 
+pub(crate) use finishing::drain_tally::Tallies;
 pub(crate) use finishing::inflight::time_asleep;
 pub(crate) use finishing::streaks::OnStreak;
 pub(crate) use opening::{Concurrency, Scope};
@@ -323,6 +324,9 @@ pub(crate) async fn run_on(
         for runs in scope.streaks.iter().filter(|runs| runs.queue == served.queue.name()) {
             served.on_last_try.extend_from_slice(&runs.jobs);
             served.skipped.extend_from_slice(&runs.skipped);
+        }
+        if served.queue.profile().is_hand_written() {
+            served.tally = scope.tallies.map(|all| all.of(served.queue.name()));
         }
         served.skipped.sort_unstable();
         served.skipped.dedup();

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::finishing::drain_tally::Tallies;
 use super::finishing::streaks::OnStreak;
 use super::running::handler::AnyHandler;
 use super::running::row_file;
@@ -32,6 +33,8 @@ pub(crate) struct Scope<'a> {
     pub on_streak: OnStreak,
     /// Earlier streaks. Each of their jobs gets one more try.
     pub streaks: &'a [FailedRuns],
+    /// Where it counts the results of hand-written tables for a dashboard.
+    pub tallies: Option<&'a Tallies>,
 }
 
 /// Where the setting `concurrency` counts on hand-written tables. Elsewhere, jobs run one at a time and keep their order.

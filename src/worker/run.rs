@@ -161,9 +161,10 @@ impl Run {
             self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
-        let Some(Trouble { queue, why, failure }) = self.trouble else { return Ok(summary) };
+        let Some(Trouble { queue, why, failure }) = self.trouble.take() else { return Ok(summary) };
         // After a refused result, another try would run that job twice.
-        if let Some(failure) = failure.filter(|_| self.unfinished.refused_jobs() == 0) {
+        if let Some(mut failure) = failure.filter(|_| self.unfinished.refused_jobs() == 0) {
+            self.complete_stop(queue, &mut failure);
             self.sink.emit(Event::Table(TableEvent::Drain(failure)));
         }
         let served = &self.served[queue];
@@ -187,6 +188,10 @@ impl Run {
             why: why.to_owned(),
             failure: Some(failure),
         });
+    }
+
+    pub(super) fn has_trouble(&self) -> bool {
+        self.trouble.is_some()
     }
 
     pub(super) fn note_for_trial(&mut self, error: &dyn Display) {
@@ -274,6 +279,7 @@ impl Run {
         self.start_handlers();
         self.renew_leases(now).await;
         self.send_heartbeat(now);
+        self.report_drain(now);
         self.begin_scans(now);
         self.send_claims(now).await;
         self.fetch_payload();
@@ -350,6 +356,7 @@ impl Run {
         sooner(self.next_record());
         sooner(self.suspects.holds_claims_until(Instant::now()));
         sooner(self.heartbeat.next_at());
+        sooner(self.next_drain_report());
         sooner(self.sessions.next_reconnect());
         sooner(self.listening.first_scan_by());
         for served in &self.served {

@@ -9,6 +9,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::finishing::drain_tally::DrainTally;
 use super::finishing::streaks::Streaks;
 use super::reporting::stats::Stats;
 use super::reporting::steps::Moments;
@@ -86,6 +87,8 @@ pub(super) struct ServedQueue {
     /// Jobs that are skipped if they fail once more.
     pub on_last_try: Vec<String>,
     pub streaks: Streaks,
+    /// Only in a dashboard's drain.
+    pub tally: Option<DrainTally>,
     /// Types that a person wants left alone.
     pub left_out: Vec<String>,
     /// Why the last claims got no row lock, and how many in a row had that reason.
@@ -128,6 +131,7 @@ impl ServedQueue {
             skipped: Vec::new(),
             on_last_try: Vec::new(),
             streaks: Streaks::default(),
+            tally: None,
             left_out: Vec::new(),
             obstacle: None,
             claims_at_obstacle: 0,

@@ -27,9 +27,12 @@ const IN_ORDER: &str = "hold = 'row-lock'\ncolumns.failed_at = 'failed_at'\natte
 
 /// Starts on all jobs. A job fails unless the shell's `condition` holds.
 fn drain(scene: &Scene, backoff: &str, condition: &str) -> Screen {
+    drain_with(scene, &format!("backoff = '{backoff}'"), condition)
+}
+
+fn drain_with(scene: &Scene, settings: &str, condition: &str) -> Screen {
     let path = |name: &str| scene.file(name).display().to_string();
-    std::fs::write(path("config.toml"), patient_config(&format!("[worker]\nbackoff = '{backoff}'")))
-        .unwrap();
+    std::fs::write(path("config.toml"), patient_config(&format!("[worker]\n{settings}"))).unwrap();
     let command = format!(
         "cd {}; id=$PGWAKE_JOB_ID; echo $id >>ran; {condition} || {{ echo token expired >&2; exit 1; }}",
         path("")
@@ -60,6 +63,7 @@ async fn one_broken_type_of_three_stops_the_drain_and_can_be_left_out() {
     answer(&mut screen, &[("l leave this type out", "l")]);
     until_unsent(&scene, "3 6 9 12 15 18 21").await;
     assert_eq!(scene.text("select sum(attempts) from outbox where topic = 't0'").await, "5");
+    screen.wait_for("14 done, 5 failed · 7 jobs skipped: w twice tries them again");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -86,6 +90,7 @@ async fn going_on_gets_past_bad_rows_at_the_head_and_tries_each_only_once_more()
     answer(&mut screen, &[("5 earlier jobs", "t")]);
     until_unsent(&scene, "1 2 3 4 5 6 7 8 9 10").await;
     assert_eq!(scene.ran(), Vec::from_iter((1..=5).chain(1..=10).chain(6..=12)));
+    screen.wait_for("2 done, 10 failed · 10 jobs skipped");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -178,4 +183,36 @@ async fn the_trial_shows_both_outputs_and_warns_of_plain_curl() {
         ["401 expired", "42 bytes", "Without --fail"].iter().all(|text| shown.contains(text)),
         "{shown}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn five_jobs_that_fail_for_good_between_successes_stop_the_drain_once() {
+    for profile in [BY_MARKER, IN_ORDER, "hold = 'row-lock'\nattempt_limit = 9"] {
+        let scene = outbox(40, &profile.replace('9', "1")).await;
+        let mut screen = drain(&scene, "30m", "test $((id % 2)) = 1");
+        let shown = screen.wait_for("t go on");
+        let failed =
+            scene.text("select count(*) from outbox where published_at is null and attempts > 0").await;
+        assert!(["5", "6"].contains(&failed.as_str()), "{failed}");
+        assert!(shown.contains(&format!("{failed} jobs have failed for good")), "{shown}");
+        assert!(!shown.contains("one more try"), "{shown}");
+        screen.press("t");
+        screen.wait_for("20 done, 20 failed for good");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_stop_counts_the_jobs_that_were_still_running() {
+    let scene = outbox(40, &BY_MARKER.replace('9', "1")).await;
+    // All thirteen have started before the first fails.
+    let together = "until test $(wc -l <ran) -ge 13; do sleep 0.05; done; false";
+    let mut screen = drain_with(&scene, "concurrency = 13", together);
+    let shown = screen.wait_for("t go on");
+    let failed = scene.text("select count(failed_at) from outbox").await;
+    assert!(failed.parse::<u32>().unwrap() >= 13, "{failed}");
+    assert!(
+        shown.contains(&format!("{failed} jobs have failed for good. To bring them back, press f")),
+        "{shown}"
+    );
+    assert!(!shown.contains("one more try"), "{shown}");
 }

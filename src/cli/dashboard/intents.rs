@@ -64,6 +64,8 @@ pub(super) struct EmbeddedWorker {
     skipped: parking_lot::Mutex<Vec<UnrecordedFailure>>,
     /// The failures that a person has gone on from since then.
     streaks: parking_lot::Mutex<Vec<FailedRuns>>,
+    /// What it has recorded since then.
+    tallies: worker::Tallies,
     left_out: parking_lot::Mutex<Vec<LeftOut>>,
     /// By queue, where a person has changed it.
     jobs_at_once: parking_lot::Mutex<BTreeMap<String, usize>>,
@@ -246,6 +248,7 @@ impl EmbeddedWorker {
             queues,
             skipped,
             streaks,
+            tallies: worker::Tallies::default(),
             left_out,
             jobs_at_once,
         }
@@ -344,6 +347,7 @@ impl EmbeddedWorker {
     async fn review(&self, queues: Vec<String>, proposal: Option<&str>) {
         self.skipped.lock().clear();
         self.streaks.lock().clear();
+        self.tallies.clear();
         self.find_handler();
         let reviews = self.reviews(&queues, proposal).await;
         self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Reviewed { queues, reviews })));
@@ -423,6 +427,7 @@ impl EmbeddedWorker {
         let skipped = self.skipped.lock().clone();
         let streaks = self.streaks.lock().clone();
         let left_out = self.left_out.lock().clone();
+        let tallies = self.tallies.clone();
         let task = tokio::spawn(async move {
             let scope = worker::Scope {
                 names: &queues,
@@ -432,6 +437,7 @@ impl EmbeddedWorker {
                 left_out: &left_out,
                 on_streak: worker::OnStreak::Stop,
                 streaks: &streaks,
+                tallies: Some(&tallies),
                 polls: !handler.handling.is_fallback_set,
                 concurrency,
             };

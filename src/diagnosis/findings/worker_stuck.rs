@@ -41,9 +41,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good("none");
     }
     // If nothing is running, a healthy worker for all job types would have claimed the oldest job in its last scan.
-    let is_idle = |w: &WorkerRow| {
-        w.idle_s.is_some_and(|idle| idle > longest) || w.types.is_empty() && facts.is_idle()
-    };
+    // In an application's table, pgwake's worker may leave jobs alone on purpose.
+    let takes_all = |w: &WorkerRow| w.types.is_empty() && !facts.sample.ways.is_foreign;
+    let is_idle =
+        |w: &WorkerRow| w.idle_s.is_some_and(|idle| idle > longest) || takes_all(w) && facts.is_idle();
     let Some(stuck) = workers.iter().find(|w| is_idle(w) && may_claim(w)) else {
         return Judged::good("none");
     };

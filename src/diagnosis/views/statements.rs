@@ -34,11 +34,11 @@ impl Facts<'_> {
     }
 }
 
-/// `draining: 240 ready, empty in ~2m`, unless the verdict's `sentence` says which way the backlog goes.
-pub(crate) fn about_drain(facts: Facts<'_>, sentence: &str) -> Option<String> {
+/// `240 ready, empty in ~2m`, unless the verdict's `sentence` says which way the backlog goes.
+pub(crate) fn about_drained_backlog(facts: Facts<'_>, sentence: &str) -> Option<String> {
     let rest = ShownFacts::of(sentence).rest_of(&direction(facts)?);
     let text = forecast(facts).unwrap_or_else(|| rest.clone());
-    (!rest.is_empty()).then(|| format!("draining: {}, {text}", facts.about_ready()))
+    (!rest.is_empty()).then(|| format!("{}, {text}", facts.about_ready()))
 }
 
 fn about_stuck_holders(facts: Facts<'_>, row: &Problem, shown: &mut ShownFacts) -> Option<String> {

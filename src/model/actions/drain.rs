@@ -126,23 +126,48 @@ pub struct FailedRuns {
     pub queue: String,
     /// If they have one type, which can be left out.
     pub job_type: Option<String>,
+    /// Those that still wait.
     pub jobs: Vec<String>,
     /// Jobs of earlier streaks that have failed once more.
     pub skipped: Vec<String>,
     /// That of the last run.
     pub error: String,
+    /// How many jobs have failed for good since the drain began.
+    #[serde(default)]
+    pub failed_for_good: u64,
+    /// Whether other runs succeeded between them, so that only `failed_for_good` has stopped the drain.
+    #[serde(default)]
+    pub are_scattered: bool,
 }
 
 impl FailedRuns {
     /// So many failures in a row stop a drain.
     pub(crate) const IN_A_ROW: usize = 5;
+    /// So many jobs that have failed for good stop a drain, but only once.
+    pub(crate) const FOR_GOOD: u64 = 5;
 
     pub(crate) fn summary(&self) -> String {
         match self.job_type.as_deref() {
+            _ if self.are_scattered => "some runs succeed, but others fail".to_owned(),
             None | Some("") => format!("{} runs in a row have failed", Self::IN_A_ROW),
             Some(name) => format!("{} runs of {name} in a row have failed", Self::IN_A_ROW),
         }
     }
+}
+
+/// What a drain has recorded in one queue since its first step.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DrainProgress {
+    pub queue: String,
+    pub done: u64,
+    /// The jobs whose last run has failed.
+    pub failed: u64,
+    /// Those of `failed` that get no further attempt.
+    pub failed_for_good: u64,
+    /// The waiting jobs that the worker leaves alone, because they have failed again or a person has skipped them.
+    pub skipped: u64,
+    /// The types that a person has left out, as they're stored.
+    pub left_out: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -159,4 +184,5 @@ pub enum DrainEvent {
     KeepsFailing(FailedRuns),
     /// The worker stops, because the profile doesn't say when a job has failed for good.
     FailedWithoutRule(FailedRuns),
+    Progress(DrainProgress),
 }

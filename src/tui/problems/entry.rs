@@ -1,5 +1,6 @@
 //! The text of one problem, or of the verdict.
 
+use super::drain;
 use super::keys::{self, Offer};
 use crate::diagnosis::{Diagnosis, Level, Problem, Stage};
 use crate::text::width;
@@ -33,7 +34,7 @@ impl Entry {
         let mut entry = Self {
             level: Some(verdict.level),
             is_pending: verdict.is_pending,
-            title: verdict.headline.clone(),
+            title: drain::title(ui, verdict).map_or_else(|| verdict.headline.clone(), str::to_owned),
             beside: vec![verdict.brief.clone()],
             sentence: None,
             offer: keys::explain(ui),

@@ -1,5 +1,6 @@
 //! The lines below the tabs: the problems, or else that the queue is healthy. Notes and other queues follow.
 
+mod drain;
 mod entry;
 mod keys;
 
@@ -14,9 +15,7 @@ use super::state::table::Row;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::views::queue_row::QueueRow;
-use crate::diagnosis::views::statements;
 use crate::diagnosis::{Diagnosis, Level};
-use crate::model::Embedded;
 use crate::text::{count, width, wrap};
 use entry::{Entry, INDENT, fitting};
 use keys::Offer;
@@ -60,19 +59,7 @@ fn notes(ui: Ui<'_>, verdict: &Diagnosis) -> Vec<String> {
     if (has_lesson || is_new_to_demo(ui)) && verdict.level == Level::Ok {
         return Vec::new();
     }
-    about_drain(ui).into_iter().chain(verdict.notes.clone()).collect()
-}
-
-/// Without a problem, the verdict has the forecast.
-fn about_drain(ui: Ui<'_>) -> Option<String> {
-    let Embedded::Running { queues, .. } = &ui.app.world().worker else { return None };
-    // A recording doesn't have the worker's queues.
-    if !queues.is_empty() && !queues.contains(&ui.app.queue()?.name) {
-        return None;
-    }
-    let rows = ui.app.problem_rows(ui.now);
-    let worst = rows.first().filter(|worst| !worst.is_quiet())?;
-    statements::about_drain(ui.app.finding_facts(ui.now)?, &worst.sentence())
+    drain::notes(ui, verdict).into_iter().chain(verdict.notes.clone()).collect()
 }
 
 /// `text` in at most `most` lines. Only a long name or error loses its middle.

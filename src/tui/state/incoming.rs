@@ -28,6 +28,7 @@ pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
         // A person has stopped it while it started.
         WorkerEvent::Started { .. } if world.worker == Embedded::Stopping => {}
         WorkerEvent::Started { name } => {
+            world.drains.clear();
             world.worker = Embedded::Running { name, queues: world.worker_queues.clone() };
         }
         WorkerEvent::Stopped { trouble, .. } => world.worker = Embedded::Off { trouble },

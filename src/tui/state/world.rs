@@ -17,7 +17,7 @@ use super::timeline::Steps;
 use super::timeline::seen_waits::SeenWaits;
 use crate::diagnosis::{Assessment, Facts, QueueWatch, Watch};
 
-use crate::model::{Embedded, Guide, LinkState, Offer, QueueFacts, Role, Sample};
+use crate::model::{DrainProgress, Embedded, Guide, LinkState, Offer, QueueFacts, Role, Sample};
 
 pub type QueueState = QueueWatch<QueueView>;
 
@@ -70,6 +70,8 @@ pub struct World {
     pub(super) worker_queues: Vec<String>,
     /// Whether that was for one job only.
     pub(super) is_worker_on_trial: bool,
+    /// What the running worker has recorded, by queue.
+    pub(crate) drains: HashMap<String, DrainProgress>,
 
     /// Tables that look like queues, and aren't shown.
     pub offers: Vec<Offer>,

@@ -3,8 +3,9 @@
 use super::drain_plan;
 use super::place::place;
 use super::rows::{Rows, key_hints, push_field, push_wrapped, scroll};
-use crate::model::FirstJob;
-use crate::text::{clean, counted, fit, fit_middle, width};
+use crate::config::keys::Action;
+use crate::model::{FailedRuns, FirstJob, JobAction};
+use crate::text::{clean, counted, fit, fit_middle, sentence, width};
 use crate::tui::state::{DrainStage, DrainView};
 use crate::tui::{Role, Ui};
 
@@ -58,22 +59,7 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
             ];
         }
         DrainStage::KeepsFailing(runs) | DrainStage::GoingOn { runs, .. } => {
-            push_wrapped(ui, &mut rows, &clean(&format!("{}:", runs.summary())), Role::Text, cells);
-            push_last_rows(ui, &mut rows, &runs.error, cells);
-            rows.push(Vec::new());
-            let jobs = if runs.jobs.len() == 1 { "job" } else { "jobs" };
-            let effect = format!(
-                "That used attempts of {jobs} {}. If you go on, each that still waits gets one more try, and is then skipped.",
-                runs.jobs.join(", ")
-            );
-            push_wrapped(ui, &mut rows, &clean(&effect), Role::Text, cells);
-            if !runs.skipped.is_empty() {
-                let text = format!(
-                    "Skipped until you start again from step 1: {}.",
-                    counted(runs.skipped.len() as u64, "earlier job")
-                );
-                push_wrapped(ui, &mut rows, &text, Role::Text, cells);
-            }
+            rows = brake_rows(ui, runs, cells);
             keys = vec![("t", "go on"), change];
             if runs.job_type.is_some() {
                 keys.push(("l", "leave this type out"));
@@ -106,6 +92,49 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
         keys.push(("j k", "more"));
     }
     scroll(ui, rows, view.top, room, key_hints(ui, &keys))
+}
+
+/// Why the drain has stopped, and what it has recorded.
+fn brake_rows(ui: Ui<'_>, runs: &FailedRuns, cells: usize) -> Rows {
+    let mut rows = Rows::new();
+    let why = sentence(&clean(&runs.summary()));
+    push_wrapped(ui, &mut rows, &format!("{}:", why.trim_end_matches('.')), Role::Text, cells);
+    push_last_rows(ui, &mut rows, &runs.error, cells);
+    rows.push(Vec::new());
+    let mut effects = Vec::new();
+    if runs.failed_for_good > 0 {
+        let keys = ui.app.keys();
+        let (list, retry) = (keys.key_text(Action::Causes), keys.key_text(Action::Job(JobAction::Retry)));
+        let (verb, them) = if runs.failed_for_good == 1 { ("has", "it") } else { ("have", "them") };
+        let sample = ui.app.sample().filter(|sample| sample.queue == runs.queue);
+        let way_back = match sample.is_some_and(|sample| sample.ways.refused.contains(&JobAction::Retry)) {
+            true => format!("pgwake can't retry {them} in this table."),
+            false => format!("To bring {them} back, press {list} on the dashboard, and then {retry}."),
+        };
+        effects
+            .push(format!("{} {verb} failed for good. {way_back}", counted(runs.failed_for_good, "job")));
+    }
+    if !runs.jobs.is_empty() {
+        let jobs = if runs.jobs.len() == 1 { "job" } else { "jobs" };
+        let ids = clean(&runs.jobs.join(", "));
+        effects.push(format!(
+            "That used attempts of {jobs} {ids}. If you go on, each gets one more try, and is then skipped."
+        ));
+    }
+    if !runs.skipped.is_empty() {
+        let jobs = counted(runs.skipped.len() as u64, "earlier job");
+        effects.push(format!("Skipped until you start again from step 1: {jobs}."));
+    }
+    if runs.are_scattered {
+        effects.push(format!(
+            "If you go on, only {} failures in a row stop the drain again.",
+            FailedRuns::IN_A_ROW
+        ));
+    }
+    for text in effects {
+        push_wrapped(ui, &mut rows, &text, Role::Text, cells);
+    }
+    rows
 }
 
 fn job_rows(ui: Ui<'_>, job: &FirstJob, cells: usize) -> Rows {

@@ -1,5 +1,6 @@
 //! The failures at which a worker on an application's table stops.
 
+use super::drain_tally::DrainTally;
 use super::inflight::Key;
 use super::streaks::OnStreak;
 use crate::model::{DrainEvent, FailedRuns, UnrecordedFailure};
@@ -32,8 +33,8 @@ impl Run {
             queue: queue.name().to_owned(),
             job_type: (streak.is_of_type && has_types).then(|| job_type.to_owned()),
             jobs: streak.jobs,
-            skipped: served.skipped.clone(),
             error: without_secrets(&error.to_string()),
+            ..FailedRuns::default()
         };
         if self.on_streak == OnStreak::Warn {
             let effect = "this worker doesn't stop for that, and each failure uses up an attempt";
@@ -41,6 +42,25 @@ impl Run {
         }
         let why = format!("{}: {}", runs.summary(), runs.error);
         self.stop_for_command(*at, &why, DrainEvent::KeepsFailing(runs));
+    }
+
+    /// Stops a drain that has made many jobs fail for good, even if other runs succeed between them.
+    pub(super) fn check_failed_for_good(&mut self, at: usize, error: &str) {
+        let served = &self.served[at];
+        if self.trial.is_some()
+            || self.is_stopping()
+            || !served.tally.as_ref().is_some_and(DrainTally::have_too_many_failed)
+        {
+            return;
+        }
+        let runs = FailedRuns {
+            queue: served.queue.name().to_owned(),
+            error: without_secrets(error),
+            are_scattered: true,
+            ..FailedRuns::default()
+        };
+        let why = format!("{} or more jobs have failed for good: {}", FailedRuns::FOR_GOOD, runs.error);
+        self.stop_for_command(at, &why, DrainEvent::KeepsFailing(runs));
     }
 
     /// Stops at a failure if nothing in the table would show it, or if nobody has said what becomes of its job.
@@ -57,10 +77,9 @@ impl Run {
         } else if let Some(doubt) = queue.failure_doubt() {
             let run = FailedRuns {
                 queue: queue.name().to_owned(),
-                job_type: None,
                 jobs: vec![id.clone()],
-                skipped: Vec::new(),
                 error: error(),
+                ..FailedRuns::default()
             };
             let why = format!("job {id} failed and waits again, and {doubt}");
             self.stop_for_command(at, &why, DrainEvent::FailedWithoutRule(run));

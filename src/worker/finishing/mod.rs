@@ -2,6 +2,8 @@
 
 #[cfg(test)]
 mod bookkeeping_test;
+mod drain_reports;
+pub(super) mod drain_tally;
 mod failed_runs;
 pub(super) mod inflight;
 mod leases;

@@ -221,16 +221,18 @@ impl Run {
                 counters.jobs_failed += gave_up;
             }
         }
+        let mut at_limit = Vec::new();
         if results.kind == Kind::Failed {
             if let Some(failure) = results.all.iter().find(|job| finished.recorded.contains(&job.id)) {
                 self.check_failure(at, failure);
             }
-            let mut last = finished.recorded.clone();
-            last.retain(|id| {
+            at_limit.clone_from(&finished.recorded);
+            at_limit.retain(|id| {
                 self.inflight.get(&(at, id.clone())).is_some_and(|job| self.is_skipped_after(at, job))
             });
-            self.name_jobs_at_limit(at, &last);
+            self.name_jobs_at_limit(at, &at_limit);
         }
+        self.add_to_tally(at, results, finished, &at_limit);
         self.served[at].results_fail_since = None;
         // A retry may be due before the next fallback scan.
         if matches!(results.kind, Kind::Failed | Kind::Deferred) && self.served[at].scan.is_none() {

@@ -145,6 +145,9 @@ pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now
         (DrainEvent::FailedWithoutRule(run), _) => {
             worker_stop::on_failure(app, run.queue.clone(), DrainStage::FailedWithoutRule(run))
         }
+        (DrainEvent::Progress(progress), _) => {
+            app.world.drains.insert(progress.queue.clone(), progress);
+        }
         (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
     }
 }

@@ -1,0 +1,75 @@
+//! What the verdict says while the dashboard's own worker drains the shown queue. It changes no level.
+
+use crate::config::keys::Action;
+use crate::diagnosis::Diagnosis;
+use crate::diagnosis::views::statements;
+use crate::model::{DrainProgress, Embedded};
+use crate::text::{count, counted};
+use crate::tui::Ui;
+
+/// A backlog also shrinks if its jobs fail, so a drain isn't called "catching up".
+pub(super) fn title(ui: Ui<'_>, verdict: &Diagnosis) -> Option<&'static str> {
+    (verdict.name == "catching-up" && progress(ui).is_some()).then_some("draining")
+}
+
+/// The most important comes first, because the others may not fit.
+pub(super) fn notes(ui: Ui<'_>, verdict: &Diagnosis) -> Vec<String> {
+    if !is_draining(ui) {
+        return Vec::new();
+    }
+    let mut notes = Vec::from_iter(progress(ui).map(|progress| describe(ui, progress)));
+    notes.extend(forecast(ui));
+    if let Some(first) = notes.first_mut().filter(|_| title(ui, verdict).is_none()) {
+        first.insert_str(0, "draining: ");
+    }
+    notes
+}
+
+fn is_draining(ui: Ui<'_>) -> bool {
+    let Embedded::Running { queues, .. } = &ui.app.world().worker else { return false };
+    // A recording doesn't have the worker's queues.
+    queues.is_empty() || ui.app.queue().is_some_and(|shown| queues.contains(&shown.name))
+}
+
+fn progress<'a>(ui: Ui<'a>) -> Option<&'a DrainProgress> {
+    ui.app.world().drains.get(&ui.app.queue()?.name).filter(|_| is_draining(ui))
+}
+
+/// `30 done, 7 failed (2 for good) · 5 jobs skipped: w twice tries them again`.
+fn describe(ui: Ui<'_>, progress: &DrainProgress) -> String {
+    let mut text = format!("{} done, {} failed", count(progress.done), count(progress.failed));
+    if progress.failed_for_good > 0 && progress.failed_for_good == progress.failed {
+        text += " for good";
+    } else if progress.failed_for_good > 0 {
+        text += &format!(" ({} for good)", count(progress.failed_for_good));
+    }
+    let skipped = skipped_jobs(ui, progress);
+    if skipped > 0 {
+        let (key, them) =
+            (ui.app.keys().key_text(Action::Worker), if skipped == 1 { "it" } else { "them" });
+        text += &format!(" · {} skipped: {key} twice tries {them} again", counted(skipped, "job"));
+    }
+    text
+}
+
+/// Somebody else may have finished a skipped job since, so they're no more than those that wait.
+fn skipped_jobs(ui: Ui<'_>, progress: &DrainProgress) -> u64 {
+    let Some(facts) = ui.app.finding_facts(ui.now) else { return progress.skipped };
+    let mut jobs = progress.skipped;
+    for by_type in facts.backlog.iter().flat_map(|backlog| [&backlog.ready, &backlog.scheduled]) {
+        let types = by_type.value().into_iter().flat_map(|all| &all.types);
+        jobs += types.filter(|of| progress.left_out.contains(&of.key)).map(|of| of.jobs).sum::<u64>();
+    }
+    let counts = &facts.sample.counts;
+    match counts.ready.exact_value() {
+        Some(ready) => jobs.min(ready + counts.scheduled.value().copied().unwrap_or(0)),
+        None => jobs,
+    }
+}
+
+/// Without a problem, the verdict has the forecast.
+fn forecast(ui: Ui<'_>) -> Option<String> {
+    let rows = ui.app.problem_rows(ui.now);
+    let worst = rows.first().filter(|worst| !worst.is_quiet())?;
+    statements::about_drained_backlog(ui.app.finding_facts(ui.now)?, &worst.sentence())
+}
