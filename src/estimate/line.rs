@@ -294,7 +294,11 @@ mod tests {
         let mut line = LineWatch::default();
         line.mark_overtaken(&sample, &pace, Some(5_000), None, &Followed::default());
         let jobs = vec![FirstJob { id: "7".to_owned(), due: now, attempts: Some(0) }];
-        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[], false);
+        line.update(
+            &FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: None },
+            &[],
+            false,
+        );
         for (last_id, is_overtaken) in [(5_000, false), (5_100, true)] {
             line.mark_overtaken(&sample, &pace, Some(last_id), None, &Followed::default());
             assert_eq!(line.is_first_overtaken(), is_overtaken, "{last_id}");
@@ -313,12 +317,21 @@ mod tests {
         for found in [Some(HashMap::from([("99".to_owned(), still_ready)])), None] {
             let mut line = LineWatch::default();
             line.update(
-                &FirstJobs { jobs: vec![job(99, 700)], skips_forgotten: false, found: None },
+                &FirstJobs {
+                    jobs: vec![job(99, 700)],
+                    skips_forgotten: false,
+                    has_put_off_job: false,
+                    found: None,
+                },
                 &[],
                 false,
             );
-            let released =
-                FirstJobs { jobs: (1..=11).map(|id| job(id, 0)).collect(), skips_forgotten: false, found };
+            let released = FirstJobs {
+                jobs: (1..=11).map(|id| job(id, 0)).collect(),
+                skips_forgotten: false,
+                has_put_off_job: false,
+                found,
+            };
             line.update(&released, &[], true);
             line.accept_due_times(&released);
             assert_eq!(line.first_wait_s(now), Some(700.0));
@@ -335,13 +348,21 @@ mod tests {
         };
         let mut line = LineWatch::default();
         let jobs = vec![job("1", 600), job("2", 20), job("3", 10)];
-        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[], false);
+        line.update(
+            &FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: None },
+            &[],
+            false,
+        );
         assert_eq!(line.describe(now), None);
 
         let done = FoundJob { state: Some(JobState::Done), attempts: Some(1) };
         let found = Some(HashMap::from([("2".to_owned(), done)]));
         let jobs = vec![job("1", 600), job("3", 10)];
-        let left = line.update(&FirstJobs { jobs, skips_forgotten: false, found }, &[], false);
+        let left = line.update(
+            &FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found },
+            &[],
+            false,
+        );
         assert!(left.succeeded && !left.first_left);
         let described = line.describe(now).unwrap();
         assert_eq!(Vec::from_iter(described.overtaken.iter().map(|job| job.id.as_str())), ["1"]);

@@ -64,6 +64,8 @@ pub(crate) struct FirstJobs {
     pub jobs: Vec<FirstJob>,
     /// Whether they're the first very old jobs, and then the first of the others.
     pub skips_forgotten: bool,
+    /// Whether the library has put off a ready job's due time, so that the oldest age is only a lower bound.
+    pub has_put_off_job: bool,
     /// Those of the followed jobs that still exist. `None` if they can't be looked up.
     pub found: Option<HashMap<String, FoundJob>>,
 }

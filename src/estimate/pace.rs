@@ -152,6 +152,11 @@ impl Progress {
         if sample.ways.lacks_due_times && read.first_jobs.is_some() {
             self.stand_in_for_due_times(sample, limit_s);
         }
+        if read.first_jobs.as_ref().is_some_and(|first| first.has_put_off_job)
+            && let Some(seconds) = oldest_ready_s(sample)
+        {
+            sample.vitals.oldest_ready = Reading::at_least(Some(seconds), sample.taken_at);
+        }
         pace
     }
 

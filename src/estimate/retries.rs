@@ -117,7 +117,7 @@ mod tests {
         sample.counts.failed = Reading::exact(failed, at(second));
         let jobs =
             due.iter().map(|due| FirstJob { id: due.to_string(), due: at(*due), attempts: None }).collect();
-        let mut read = FirstJobs { jobs, skips_forgotten: false, found: None };
+        let mut read = FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: None };
         retries.follow(&sample);
         retries.redate(&mut read, &sample);
         read.jobs.iter().map(|job| (at(second) - job.due).num_seconds()).collect()
@@ -140,7 +140,8 @@ mod tests {
         for second in 1001..1005 {
             let sample = Sample::empty("jobs", DateTime::UNIX_EPOCH + TimeDelta::seconds(second));
             retries.follow(&sample);
-            let mut none = FirstJobs { jobs: Vec::new(), skips_forgotten: false, found: None };
+            let mut none =
+                FirstJobs { jobs: Vec::new(), skips_forgotten: false, has_put_off_job: false, found: None };
             may_be_oldest.push(retries.redate(&mut none, &sample));
         }
         assert_eq!(may_be_oldest, [true, true, false, false]);

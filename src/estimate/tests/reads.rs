@@ -187,7 +187,7 @@ impl World {
         for job in self.ready().into_iter().take(11) {
             jobs.push(FirstJob { id: job.id.to_string(), due: at(job.due), attempts: Some(job.attempts) });
         }
-        FirstJobs { jobs, skips_forgotten: false, found: Some(found) }
+        FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: Some(found) }
     }
 
     fn are_ids_dense(&self) -> Option<bool> {

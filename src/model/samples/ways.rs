@@ -72,6 +72,9 @@ pub struct Ways {
     /// A sentence for the user, if pgwake reads no schedules.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lack_of_schedules: Option<String>,
+    /// Whether the library may put off the due time of a job that waits, so that no read can tell the whole wait.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub puts_jobs_off: bool,
     /// The application doesn't take a waiting job that has had this many attempts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt_limit: Option<u32>,

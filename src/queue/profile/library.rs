@@ -139,6 +139,8 @@ pub struct Library {
     pub(in crate::queue) last_give_up: Option<LookupSql>,
     /// When the job `t` was first tried, in a library that sets its creation anew at each retry.
     pub(in crate::queue) first_try: Option<LookupSql>,
+    /// Replaces `job.waits_since`, where its `only_if` allows a look at another table.
+    pub(in crate::queue) exact_wait: Option<LookupSql>,
     /// The schema in which the functions of the table's indexes expect to find other functions.
     pub(in crate::queue) index_schema: Option<LookupSql>,
     /// Alternatives, as for `history`.
@@ -230,6 +232,9 @@ pub struct JobSql {
     /// Since when a ready job has waited. Where it's null, that's `run_at`. It decides neither state nor order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits_since: Option<String>,
+    /// The condition that the library has put off a ready job's `run_at`, and nothing says since when the job has waited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_put_off: Option<String>,
     pub attempts: Option<String>,
     pub max_attempts: Option<String>,
     #[serde(default, skip_serializing_if = "Counting::is_default")]

@@ -20,8 +20,14 @@ impl Library {
         all.extend(self.recurring.iter().map(|recurring| &recurring.only_if));
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
         all.extend(self.workers.iter().map(|workers| &workers.only_if));
-        let lookups =
-            [&self.leader, &self.elsewhere, &self.last_give_up, &self.first_try, &self.index_schema];
+        let lookups = [
+            &self.leader,
+            &self.elsewhere,
+            &self.last_give_up,
+            &self.first_try,
+            &self.exact_wait,
+            &self.index_schema,
+        ];
         for first in lookups {
             let alternatives = std::iter::successors(first.as_ref(), |lookup| lookup.otherwise.as_deref());
             all.extend(alternatives.map(|lookup| &lookup.only_if));
@@ -59,11 +65,15 @@ impl Library {
             &mut self.elsewhere,
             &mut self.last_give_up,
             &mut self.first_try,
+            &mut self.exact_wait,
             &mut self.index_schema,
         ] {
             while let Some(unfit) = lookup.take_if(|lookup| !fits(&lookup.only_if)) {
                 *lookup = unfit.otherwise.map(|other| *other);
             }
+        }
+        if let Some(lookup) = self.exact_wait.take() {
+            self.job.waits_since = Some(format!("({}\n)", lookup.select));
         }
         while let Some(unfit) = self.undo.take_if(|undo| !fits(&undo.only_if)) {
             self.undo = unfit.otherwise.map(|other| *other);

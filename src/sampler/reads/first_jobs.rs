@@ -79,7 +79,12 @@ impl FirstJobsReader {
         let found = self.followed.keep(found).map_or(None, Option::take);
         let Some(First { line, skips_forgotten }) = first? else { return Ok(None) };
         self.took = line.took;
-        Ok(Some(FirstJobs { jobs: line.jobs, skips_forgotten, found }))
+        Ok(Some(FirstJobs {
+            jobs: line.jobs,
+            skips_forgotten,
+            has_put_off_job: line.has_put_off_job,
+            found,
+        }))
     }
 }
 

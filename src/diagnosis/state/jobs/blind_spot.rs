@@ -28,11 +28,14 @@ impl Facts<'_> {
 
 fn why_age_is_unknown(facts: Facts<'_>) -> Option<String> {
     let oldest = &facts.sample.vitals.oldest_ready;
+    // A library's own bound is a limit of its table, like a missing due time. No read has fallen short.
+    let is_read_in_part =
+        oldest.is_bound() && (facts.sample.survey.is_some() || !facts.sample.ways.puts_jobs_off);
     match oldest.trouble() {
         Some(Trouble::NotApplicable(_)) => None,
         Some(why) => Some(why.to_string()),
         // A lower bound can prove that a job is late, but never that none is.
-        None if oldest.is_bound() && facts.oldest() <= facts.thresholds().oldest_ready_s => {
+        None if is_read_in_part && facts.oldest() <= facts.thresholds().oldest_ready_s => {
             let why = facts.sample.survey.as_ref().and_then(|survey| survey.why_age.as_ref());
             let why = why.map_or_else(String::new, |why| format!(" ({why})"));
             Some(format!("only a lower bound is known, ≥{}{why}", age(facts.oldest())))

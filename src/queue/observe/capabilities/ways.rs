@@ -42,6 +42,7 @@ impl Queue {
             },
             lack_of_failures: self.lack_of(Fact::Failures).map(clean),
             lack_of_schedules: self.lack_of(Fact::Schedules).map(clean),
+            puts_jobs_off: habits.puts_jobs_off,
             attempt_limit: habits.attempt_limit,
             refused: habits.refused.clone(),
             refuses_running_give_up: habits.refuses_running_give_up,

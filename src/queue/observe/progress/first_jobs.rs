@@ -21,6 +21,7 @@ pub(crate) struct FirstJob {
 #[derive(Default)]
 pub(crate) struct FirstInLine {
     pub jobs: Vec<FirstJob>,
+    pub has_put_off_job: bool,
     /// The server's time for finding them.
     pub took: Duration,
 }
@@ -52,6 +53,7 @@ impl Queue {
             let Some(id) = column(&row, "id")? else { return Ok(None) };
             let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };
             line.jobs.push(FirstJob { id, due, attempts: column(&row, "attempts")? });
+            line.has_put_off_job = column(&row, "has_put_off_job")?;
             line.took = Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default();
         }
         Ok(Some(line))

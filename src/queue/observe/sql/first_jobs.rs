@@ -57,7 +57,14 @@ impl LibraryBuilder<'_> {
                  where z.due >= {mark})"
             )
         });
-        let sql = fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources);
+        let sql = fill!(
+            "activity/first_jobs.sql",
+            longest_id = LONGEST_ID,
+            has_put_off_job = self.has_put_off_job(),
+            now,
+            took = TOOK,
+            sources
+        );
         Some(Statement::new(&sql))
     }
 

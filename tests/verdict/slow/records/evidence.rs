@@ -153,6 +153,58 @@ async fn a_misfired_quartz_trigger_has_waited_since_its_start() {
 }
 
 #[tokio::test]
+async fn only_a_quartz_trigger_that_does_not_repeat_has_waited_since_its_start() {
+    let table = Table::of("quartz").await;
+    table
+        .sql(
+            "select add_ready(1, 'daily', '3 s');
+             alter table qrtz_triggers add trigger_type text default 'SIMPLE', add start_time bigint;
+             update qrtz_triggers set start_time = next_fire_time - 86400000",
+        )
+        .await;
+    let oldest = || {
+        let status: serde_json::Value =
+            serde_json::from_str(&table.run(Whole, &["status", "--json"]).out).unwrap();
+        status["queues"][0]["oldest_ready_job_age_seconds"].clone()
+    };
+    let is_a_day_old = || oldest()["value"].as_f64().unwrap() > 86_400.0;
+    assert!(!is_a_day_old(), "without the table of simple triggers");
+    table
+        .sql(
+            "create table qrtz_simple_triggers as select sched_name, trigger_name, trigger_group, 0 as repeat_count from qrtz_triggers",
+        )
+        .await;
+    assert!(is_a_day_old());
+    table.sql("update qrtz_simple_triggers set repeat_count = -1; update qrtz_triggers set start_time = start_time - 1500").await;
+    assert!(!is_a_day_old());
+
+    // A cron trigger's turn is a whole second. The misfire handler moves it to the present.
+    table
+        .sql(
+            "update qrtz_triggers set trigger_type = 'CRON', next_fire_time = next_fire_time / 1000 * 1000",
+        )
+        .await;
+    assert_eq!(oldest()["quality"], "exact");
+    table.sql("update qrtz_triggers set next_fire_time = next_fire_time + 417").await;
+    assert_eq!(oldest()["quality"], "at_least");
+}
+
+#[tokio::test]
+async fn a_retry_skips_a_quartz_trigger_without_a_time() {
+    let table = Table::of("quartz").await;
+    table
+        .sql("select add_failed(1, 'mail', null); update qrtz_triggers set trigger_name = 'once', next_fire_time = -1")
+        .await;
+    for words in
+        [&["job", "retry", "shop/DEFAULT/once", "--yes"][..], &["job", "retry", "--type", "mail", "--yes"]]
+    {
+        let ran = table.run(Whole, words);
+        assert!(format!("{ran:?}").contains("no next fire time"), "{ran:?}");
+    }
+    assert!(table.run(Whole, &["job", "shop/DEFAULT/once"]).out.contains("it has failed"));
+}
+
+#[tokio::test]
 async fn a_repeating_quartz_trigger_in_error_warns_until_it_is_retried() {
     let table = Table::of("quartz").await;
     table

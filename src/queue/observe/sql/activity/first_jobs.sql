@@ -1,6 +1,6 @@
 select case when length(f.id) <= {longest_id} then f.id end as id, f.attempts,
        date_part('epoch', now()) - date_part('epoch', {now} - f.due) as due,
-       {took}
+       {has_put_off_job} as has_put_off_job, {took}
 from (
   {sources}
 ) f(id, due, attempts)
