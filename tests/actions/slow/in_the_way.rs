@@ -2,6 +2,8 @@
 
 use crate::program::undo;
 use crate::support::library_fixture::{Fixture, uuid};
+use crate::support::sized_table::Reach::Whole;
+use crate::support::sized_table::Table;
 
 #[tokio::test]
 async fn a_running_good_job_is_given_up_only_after_its_holder_has_gone() {
@@ -56,4 +58,54 @@ async fn an_overdue_solid_queue_job_needs_the_dispatcher_only_for_its_limit() {
     f.act("run-now 6");
     f.holds("exists (select from solid_queue_ready_executions where job_id = 6)").await;
     f.holds("not exists (select from solid_queue_scheduled_executions where job_id = 6)").await;
+}
+
+#[tokio::test]
+async fn a_retry_leaves_a_solid_queue_job_that_would_stop_the_others() {
+    let f = Fixture::of("solid-queue", "solid_queue_failed_executions").await;
+    f.run("delete from solid_queue_failed_executions; insert into solid_queue_failed_executions values (1, 10, 'boom', now())").await;
+    f.refuses("retry --all", "still has a claim").await;
+    f.run(
+        "delete from solid_queue_claimed_executions; update solid_queue_jobs set concurrency_key = 'one' where id = 10;
+         update solid_queue_failed_executions
+         set error = json_build_object('message', 'uninitialized constant ' || (select class_name from solid_queue_jobs where id = 10))",
+    )
+    .await;
+    f.refuses("retry 10", "its class was missing").await;
+    f.run(
+        "update solid_queue_failed_executions set error = '{\"message\": \"uninitialized constant Vat\"}'",
+    )
+    .await;
+    f.act("retry 10");
+}
+
+#[tokio::test]
+async fn a_unique_awa_job_is_made_due_only_if_it_would_get_its_key() {
+    let f = Fixture::of("awa", "awa.scheduled_jobs").await;
+    f.run(
+        "alter table awa.scheduled_jobs add unique_key bytea; alter table awa.jobs_hot add unique_key bytea;
+         create table awa.job_unique_claims as select 'k'::bytea as unique_key;
+         insert into awa.scheduled_jobs (id, state, attempt, run_at, unique_key, unique_states)
+         values (70, 'scheduled', 0, now() + interval '1 h', 'k', '01100000'), (71, 'scheduled', 0, now() + interval '1 h', 'k', '11100000')",
+    )
+    .await;
+    f.refuses("run-now 70", "the same unique key").await;
+    // This one holds the key itself.
+    f.act("run-now 71");
+}
+
+#[tokio::test]
+async fn an_older_pg_boss_gets_no_due_job_whose_key_is_taken() {
+    let table = Table::of("pg-boss").await;
+    table
+        .sql(
+            "select add_scheduled(1, 'mail'), add_failed(1, 'mail', 'boom');
+             update pgboss.job set policy = 'key_strict_fifo', singleton_key = 'a'",
+        )
+        .await;
+    let run_now = || table.run(Whole, &["job", "run-now", "--type", "mail", "--yes"]);
+    let refused = run_now();
+    assert!(format!("{refused:?}").contains("another job holds its key"), "{refused:?}");
+    table.sql("create index job_i10 on pgboss.job_common (name, singleton_key)").await;
+    assert_eq!(run_now().code, 0);
 }
