@@ -154,7 +154,7 @@ pub(crate) const SLOWER: f64 = 3.0;
 pub(crate) const FACT_IS_OVER_S: f64 = 3.0;
 /// Seconds that a `ConfirmedFact` has already held by the time of its first verdict.
 pub(crate) const CONFIRMED_FOR_S: f64 = 2.0;
-/// A culprit keeps its name, and a backlog its warning, until that has been false for this long.
+/// A type in the slots stays blamed, and a growing backlog keeps its warning, for this long after the evidence has gone.
 pub(crate) const LINGERS_S: f64 = 30.0;
 /// A firing alert can only end when its value is below this share of the limit.
 pub(crate) const MARGIN: f64 = 0.9;

@@ -1,9 +1,11 @@
 //! Does one type hold most leases of a queue in which jobs are late?
 //!
-//! It does if over half of the living workers' leases are its own, and older than 10 s. It doesn't if newer jobs pass the late ones,
-//! or if its runs take their usual time and a flood explains the backlog. The type stays blamed for 30 s after that, because slow
-//! jobs end now and then, and let others through. After that, a third of the leases is enough, or any while no job succeeds, until
-//! the backlog is being worked off.
+//! It does if over half of the living workers' leases are its own, and older than 10 s. It doesn't if newer jobs overtake the late
+//! ones, or if its runs take their usual time and a flood explains the backlog.
+//!
+//! Slow jobs end now and then, and let others through. So a blamed type stays blamed for 30 s in any case. It stays blamed for longer
+//! while a job is late, the backlog won't be gone within an hour, and the type's slow runs hold a third of the leases. If no job
+//! succeeds, one lease is enough.
 //!
 //! Example: reports have run for a minute in five of six slots, and mails are late. The reports are named, and the mails aren't.
 
@@ -73,7 +75,7 @@ fn find_now(line: &Line<'_>) -> Option<InSlots> {
     with_unlisted_leases(line, found)
 }
 
-/// Of the jobs that a worker with a free slot would take.
+/// The longest wait among the late jobs that a worker with a free slot would take.
 fn longest_late_wait_s(line: &Line<'_>) -> Option<f64> {
     let facts = line.facts;
     for of in &line.types {
@@ -109,7 +111,7 @@ fn with_unlisted_leases(line: &Line<'_>, found: InSlots) -> Option<InSlots> {
     (held * 2 > of_all).then_some(InSlots { held, of_all, ..found })
 }
 
-/// Jobs that others pass don't wait for a free slot.
+/// If newer jobs overtake the late ones, a lack of free slots isn't why those wait.
 fn do_newer_jobs_start(line: &Line<'_>, waited_s: f64, live: &[&Lease]) -> bool {
     let facts = line.facts;
     let is_newer = |lease: &&&Lease| lease.run.due.is_some_and(|due| facts.ago_s(due) < waited_s / 2.0);
@@ -133,7 +135,7 @@ fn is_only_a_flood(line: &Line<'_>, found: &InSlots) -> bool {
     let facts = line.facts;
     let Some(largest) = backlog::largest_type(line) else { return false };
     let is_largest = largest.job_type == found.job_type;
-    // Its own late jobs keep a slow type in the slots, although most jobs are those of a victim.
+    // If the type's own jobs have waited about as long as the largest type's, it keeps getting slots, and the other is its victim.
     let is_late =
         |of: &&TypeCount| of.job_type == found.job_type && facts.wait_of(of) * 2.0 > facts.wait_of(largest);
     if found.usual_s.is_some() || !is_largest && line.types.iter().any(is_late) {

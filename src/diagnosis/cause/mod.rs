@@ -2,18 +2,18 @@
 //!
 //! Each named queue with waiting jobs gets one answer, from the table in [`choose`]. The first row that fits wins.
 //!
-//! | the culprit | if |
-//! |---|---|
-//! | a session | it locks the table or the due rows, or it's a relay that hangs (`session`) |
-//! | one job | it's claimed again and again, and never gets done |
-//! | the workers | they're gone |
-//! | a type | it holds most leases of this queue (`in_slots`) |
-//! | the named queue | all its types stand, while other queues work (`passed_over`) |
-//! | a type | workers pass it over (`passed_over`) |
-//! | unknown | nothing moves, or jobs start and none finishes |
-//! | a type | its runs have become slow (`slower`), or it floods the queue (`backlog`) |
-//! | nobody | more jobs arrive than get done (`backlog`) |
-//! | a type | it waits alone (`backlog`) |
+//! | [`Blame`] | if | the rule is in |
+//! |---|---|---|
+//! | `Session` | a session blocks all claims, or a relay hangs and takes no job again | `Facts::is_blocked`, `session` |
+//! | `Job` | one job is claimed again and again, and never gets done | `state/jobs/row_locks.rs` |
+//! | `Workers` | the workers are gone | `state/workers/presence.rs` |
+//! | `InSlots` | one type holds most leases of this queue | `in_slots` |
+//! | `Queue` | all types of the named queue stand, while other queues work | `passed_over` |
+//! | `PassedOver` | workers leave one type alone | `passed_over` |
+//! | `OnlyStarts`, `Unknown` | jobs start and none finishes, or nothing moves | [`choose`] |
+//! | `Slower`, `Flood` | one type's runs have become slow, or it floods the queue | `slower`, `backlog` |
+//! | `Overload` | more jobs arrive than get done. Nobody is blamed | `backlog` |
+//! | `WaitsAlone` | one type waits, and the others hardly do | `backlog` |
 //!
 //! Example: reports have run for a minute in five of six slots, and 900 mails are late. The fourth row blames the reports. The
 //! mails are their victims, although they're most of the backlog.

@@ -1,7 +1,8 @@
 //! Do the workers leave one type alone, or a whole named queue?
 //!
-//! A type is passed over if its jobs wait unusually long, none of them runs, and newer jobs of other types get done. If no type of
-//! its named queue gets done while other queues work, the whole queue stands.
+//! A type is passed over if none of its jobs runs, and they wait unusually long (`Facts::patience`, in `state/limits.rs`). There must
+//! also be one of two kinds of evidence: the workers say that they don't serve it, or other types get done and wait less than a tenth
+//! as long. If no type of its named queue gets done while other queues work, the whole queue stands.
 //!
 //! Example: 500 jobs of three types have waited for up to 7 minutes in `payments`, and `mailers` works. The queue `payments` is
 //! blamed, and not the type whose job happens to be the oldest.
@@ -22,7 +23,7 @@ pub(super) struct PassedOver {
     pub why: String,
 }
 
-/// The first such type among those that have waited longest. Each costs a look at all others.
+/// Only the types that have waited longest are tried, because each is compared with all other types.
 pub(super) fn find(line: &Line<'_>) -> Option<PassedOver> {
     const MOST_TYPES: usize = 20;
     let facts = line.facts;
@@ -104,9 +105,9 @@ pub(in crate::diagnosis) fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Op
                 || is_running(facts, &other.job_type)
                 || oldest(other) < waited / 2.0)
     };
-    // That holds for a type whose oldest job has started since the types were read, too: its next may be as old.
+    // A type's oldest job may have started since the types were read. Its wait still counts, because its next job may be as old.
     let next = facts.ready_types().filter(gets_done).map(oldest).fold(0.0, f64::max);
-    // The last runs of workers that have gone end, too. But then no type is left to get done.
+    // When all workers stop, their last runs still end. That isn't work on other types, if those all stand as well.
     let stands = |name: &str| facts.ready_types().any(|other| other.job_type == name && !gets_done(&other));
     let mut known = types_that_ran(facts).peekable();
     let do_all_stand = known.peek().is_some() && facts.ready_types().count() > 1 && known.all(stands);
@@ -143,7 +144,7 @@ fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
     facts.records().table.last_success_s.is_some_and(|ago_s| ago_s < lately_s(facts, waited))
 }
 
-/// Once these jobs are late, it stays the better cause through the pauses of the others.
+/// How recent other work must be. Once the waiting jobs are late, a short pause of the other types doesn't end the blame.
 fn lately_s(facts: Facts<'_>, waited: f64) -> f64 {
     let limit_s = facts.wait_limit(None);
     (if waited > limit_s { limit_s } else { JUST_NOW_S }).min(waited / 2.0)
