@@ -292,7 +292,7 @@ async fn overdue_unclaimable_and_returning_jobs_are_named() {
         Scene::new(&[ALIVE, "insert into rows (state, due) values ('later', '3 hours 30 s');"]).await;
     scene.expect(
         "scheduled-overdue",
-        "1 job up to 3h00m late · the mover makes such jobs ready, and none is running",
+        "the mover makes such jobs ready, and none is running · 1 job up to 3h00m late",
     );
     scene.expect_job(1, "scheduled-overdue", "3h00m overdue");
     let client = scene.db.connect().await;

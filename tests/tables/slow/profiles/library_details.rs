@@ -46,7 +46,7 @@ async fn hangfire_shows_failures_that_led_to_a_retry_and_a_schedule_that_nobody_
         update hangfire.set set score = score - 4200 where key = 'schedule'";
     let status = Fixture::changed(library::fixture("hangfire"), changes).await.pgwake("status").out;
     assert!(status.contains("job fails") && status.contains("DiskFull"), "{status}");
-    assert!(status.contains("scheduled jobs are overdue: 1 job"), "{status}");
+    assert!(status.contains("scheduled jobs are overdue: a Hangfire server"), "{status}");
 }
 
 #[tokio::test]

@@ -1,6 +1,8 @@
 //! Whom the verdict blames for jobs that wait.
 
-use crate::support::levels::{TABLE, add, check, done, running, table, waiting};
+use crate::support::levels::{TABLE, done, running, table, waiting};
+use crate::support::sized_table::Reach::Whole;
+use crate::support::sized_table::Table;
 
 #[tokio::test]
 async fn failures_that_are_over_follow_a_queue_that_stands_still() {
@@ -24,18 +26,19 @@ async fn failures_that_are_over_follow_a_queue_that_stands_still() {
 
 #[tokio::test]
 async fn a_named_queue_whose_types_all_wait_is_named_with_all_its_jobs() {
-    let own = table(&["alter table jobs add queue text not null default 'mailers';".to_owned()]).await;
-    let stands = "update jobs set queue = 'payments' where status = 'pending';";
-    let others = [done("9 min", "1 s"), done("1 s", "1 s")].concat();
-    add(
-        &own,
-        &[&waiting(40, "refund", "8 min"), &waiting(260, "charge", "7 min"), stands, &others].concat(),
-    )
-    .await;
-    let queue = own.queue(&TABLE);
-    let detail = queue["diagnosis"]["detail"].as_str().unwrap();
-    assert!(detail.starts_with("the queue payments stands · 300 jobs wait"), "{detail}");
-    assert_eq!(check(&own, &[]), 2);
+    let table = Table::of("oban").await;
+    table
+        .sql(
+            "truncate oban_jobs;
+             select add_ready(40, 'refund', '8 min'), add_ready(260, 'charge', '7 min');
+             update oban_jobs set queue = 'payments';
+             insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, inserted_at, scheduled_at, attempted_at, completed_at)
+             select 'completed', 'mailers', 'mail', '{}', 1, 1, t, t, t, t
+             from generate_series(300, 0, -1) n, lateral (select now() at time zone 'UTC' - n * interval '2 s') e(t)",
+        )
+        .await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 2 && ran.out.contains("the queue payments stands · 300 jobs wait"), "{ran:?}");
 }
 
 #[tokio::test]
