@@ -1,5 +1,7 @@
 //! Release, retry, give up and run now: the steps that every set of jobs goes through.
 
+use std::collections::BTreeSet;
+
 use chrono::{DateTime, Utc};
 
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
@@ -8,7 +10,7 @@ use super::{
 };
 use crate::model::{Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
-use crate::queue::profile::ActionCase;
+use crate::queue::profile::{ActionCase, Stop};
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError, WriteReview};
 use crate::text::{clean, clean_block};
 
@@ -75,7 +77,7 @@ impl Operator {
             let warning = caveats::revived(session, queue, &preview).await?;
             preview.warnings.extend(warning);
         }
-        preview.warnings.extend(queue.case(case).warning.as_deref().map(clean));
+        add_effects(queue, action, case, &mut preview);
         caveats::add_exceptions(session, queue, &mut preview, action, &which).await?;
         match queue.review_action(session, action).await? {
             Some(WriteReview { refusal: Some(why), .. }) => {
@@ -89,7 +91,8 @@ impl Operator {
         }
         if action == JobAction::GiveUp {
             preview.warnings.extend(caveats::result_after_give_up(queue, &preview.jobs));
-            preview.warnings.extend(undo::limit(queue, has_folder).map(|limit| caveats::sentence(&limit)));
+            let limit = undo::limit(queue, has_folder).filter(|_| !are_only_asked(queue, &preview));
+            preview.warnings.extend(limit.map(|limit| caveats::sentence(&limit)));
             if which.filter().is_some() {
                 preview.ask_to_type();
             }
@@ -110,7 +113,7 @@ impl Operator {
         let (stopper, sink) = (self.stopper(), self.sink.clone());
         let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let mut saving = None;
-        if action == JobAction::GiveUp {
+        if action == JobAction::GiveUp && !are_only_asked(self.open_queue(name).await?.1, preview) {
             saving = self.begin_saving(name, preview).await?;
         }
         let (session, queue) = self.open_queue(name).await?;
@@ -124,7 +127,7 @@ impl Operator {
         }
         let assumption = caveats::lease_assumption(preview);
         let assumption = assumption.map_or_else(String::new, |assumption| format!("; {assumption}"));
-        let mut results = listed::Results::new(action, preview, &assumption);
+        let mut results = listed::Results::new(queue, action, preview, &assumption);
         let after_batch = |jobs: &[ShownJob], tally: &Tally| results.add_batch(jobs, tally, &*sink);
         let batches = Batches { session, queue, stopper: &stopper, sink: &*sink };
         let writer = saving.as_mut().map_or(Writer::Plain, Writer::Saving);
@@ -134,7 +137,7 @@ impl Operator {
         ended.text = match (which, &tally.trouble) {
             (_, Some(e)) if tally.done == 0 => format!("{}: {}", e.outcome("changed"), e.details()),
             (Which::Job(id), _) => one_job::result(session, queue, action, id, preview, &tally).await,
-            _ => tally.text(action.word(), action.done(), preview.jobs.len() as u64),
+            _ => tally.text(action.word(), &done_words(queue, action, preview), preview.jobs.len() as u64),
         };
         ended.text += tally.wake_up_text();
         if let Some(left_out) = &preview.left_out {
@@ -148,6 +151,7 @@ impl Operator {
         }
         if action == JobAction::GiveUp
             && tally.done > 0
+            && !are_only_asked(queue, preview)
             && let Some(limit) = undo::limit(queue, has_folder)
         {
             ended.text += &format!("; {limit}");
@@ -155,6 +159,40 @@ impl Operator {
         ended.each = results.all;
         Ok(JobsChanged { ended, jobs: tally.done, is_audited })
     }
+}
+
+/// Adds the warning of each case that the jobs have. If a list has only running jobs, the effect and the SQL are theirs.
+fn add_effects(queue: &Queue, action: JobAction, usual: ActionCase, preview: &mut Preview) {
+    let running = ActionCase::GiveUpRunning;
+    let jobs = preview.jobs.iter().filter(|job| ActionCase::of(action, job.state) == running).count();
+    let has_others = jobs < preview.jobs.len() || jobs == 0;
+    if has_others || usual == running {
+        preview.warnings.extend(queue.case(usual).warning.as_deref().map(clean));
+    }
+    if jobs == 0 || usual == running {
+        return;
+    }
+    let (effect, details) = split_effect(queue.case(running).effect.as_deref().unwrap_or_default());
+    if !has_others {
+        preview.effect = effect.replacen("It ", "Each job ", 1);
+        details.clone_into(&mut preview.details);
+        preview.sql = clean_block(queue.case_sql(running));
+    } else if queue.case(running).stop.is_some() {
+        preview.warnings.push(effect.replacen("It ", "Each running job ", 1));
+    }
+    let warning = queue.case(running).warning.as_deref().map(clean);
+    preview.warnings.extend(warning.map(|text| text.replacen("It won't", "A running job won't", 1)));
+}
+
+/// Whether all jobs of a give-up only get a signal, so that there's nothing to save.
+fn are_only_asked(queue: &Queue, preview: &Preview) -> bool {
+    preview.jobs.iter().all(|job| queue.stop_of(JobAction::GiveUp, job.state) == Some(Stop::Asks))
+}
+
+/// Such as `given up or asked to stop`, for a list with waiting and running jobs.
+fn done_words(queue: &Queue, action: JobAction, preview: &Preview) -> String {
+    let words = BTreeSet::from_iter(preview.jobs.iter().map(|job| queue.done_word(action, job.state)));
+    if words.is_empty() { action.done().to_owned() } else { Vec::from_iter(words).join(" or ") }
 }
 
 /// The ids for a statement that's printed. A placeholder stands for a filter or a long list.

@@ -9,8 +9,8 @@ use crate::model::{
     ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, ListedJob, Preview, ShownJob, Sink,
 };
 use crate::postgres::Error;
-use crate::queue::Fate;
 use crate::queue::profile::ActionCase;
+use crate::queue::{Fate, Queue};
 use crate::search::TimeRange;
 use crate::text::{clean, counted};
 
@@ -56,9 +56,12 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
         preview.effect += &format!(" This takes only the jobs {range}.");
     }
     if preview.takes_live_jobs && action == JobAction::GiveUp {
-        preview.warnings.push(
-            "This doesn't stop the jobs that run. It only keeps them from starting again.".to_owned(),
-        );
+        preview.warnings.push(match queue.case(ActionCase::GiveUpRunning).stop {
+            Some(_) => "A job that stops may leave its work half done.".to_owned(),
+            None => {
+                "This doesn't stop the jobs that run. It only keeps them from starting again.".to_owned()
+            }
+        });
     }
     if preview.jobs.is_empty() {
         preview.refusal = Some(format!("nothing to {}", action.word()));
@@ -72,6 +75,9 @@ fn was_added_in_time(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> boo
 }
 
 fn refusal(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> Option<String> {
+    if only.state.is_some_and(|state| facts.row.state != Some(state)) && only.live {
+        return Some("it no longer runs".to_owned());
+    }
     if let Some(why) = scene.queue.case_refusal(case_of(scene.queue, scene.action, &facts.row)) {
         return Some(format!("can't do that here: {why}"));
     }
@@ -101,6 +107,7 @@ async fn leave_out_skipped(scene: Scene<'_>, preview: &mut Preview) -> Result<()
 
 /// Collects the result of each job of a list.
 pub(super) struct Results<'a> {
+    queue: &'a Queue,
     action: JobAction,
     /// The ids as the person gave them, by version.
     ids: HashMap<&'a String, &'a String>,
@@ -111,8 +118,8 @@ pub(super) struct Results<'a> {
 
 impl<'a> Results<'a> {
     /// Begins with the jobs that the preview has refused.
-    pub(super) fn new(action: JobAction, preview: &'a Preview, remark: &'a str) -> Self {
-        let mut results = Self { action, ids: HashMap::new(), remark, all: Vec::new() };
+    pub(super) fn new(queue: &'a Queue, action: JobAction, preview: &'a Preview, remark: &'a str) -> Self {
+        let mut results = Self { queue, action, ids: HashMap::new(), remark, all: Vec::new() };
         for job in &preview.listed {
             match &job.row {
                 Ok(row) => drop(results.ids.insert(&row.version, &job.id)),
@@ -132,8 +139,11 @@ impl<'a> Results<'a> {
             let why = match (tally.fates.get(&row.version), refused) {
                 (Some(Fate::Changed { outcome }), _) => {
                     let woke = if outcome.is_none() { tally.wake_up_text() } else { "" };
-                    let text =
-                        format!("{}{woke}{}", changed_text(self.action, id, outcome.as_ref()), self.remark);
+                    let text = format!(
+                        "{}{woke}{}",
+                        changed_text(self.queue.done_word(self.action, row.state), id, outcome.as_ref()),
+                        self.remark
+                    );
                     let result = JobResult { id: id.clone(), ok: true, text };
                     sink.emit(Event::Action(ActionEvent::JobChanged(result.clone())));
                     self.all.push(result);

@@ -81,6 +81,11 @@ impl Scene<'_> {
     pub(super) fn live_warning(self, facts: &JobFacts) -> Option<String> {
         let worker = facts.row.holder.as_deref().unwrap_or("a worker");
         if self.action == JobAction::GiveUp && facts.row.state == Some(JobState::Running) {
+            if self.queue.stop_of(self.action, facts.row.state).is_some() {
+                return Some(format!(
+                    "This asks {worker} to stop the job, which may leave its work half done."
+                ));
+            }
             return Some(format!(
                 "This doesn't stop the job: {worker} may run it to its end. It only keeps the job from starting again."
             ));
@@ -156,9 +161,9 @@ pub(super) fn describe(facts: &JobFacts) -> String {
 }
 
 /// Such as `job 7 released`.
-pub(super) fn changed_text(action: JobAction, id: &str, outcome: Option<&String>) -> String {
+pub(super) fn changed_text(done: &str, id: &str, outcome: Option<&String>) -> String {
     let outcome = outcome.map_or_else(String::new, |says| format!(": {says}"));
-    format!("job {} {}{outcome}", clean(id), action.done())
+    format!("job {} {done}{outcome}", clean(id))
 }
 
 pub(super) async fn result(
@@ -169,8 +174,9 @@ pub(super) async fn result(
     preview: &Preview,
     tally: &Tally,
 ) -> String {
+    let done = queue.done_word(action, preview.jobs.first().and_then(|job| job.state));
     let why = match (tally.fates.values().next(), tally.failed.first()) {
-        (Some(Fate::Changed { outcome }), _) => return changed_text(action, id, outcome.as_ref()),
+        (Some(Fate::Changed { outcome }), _) => return changed_text(done, id, outcome.as_ref()),
         (Some(Fate::Skipped(skip)), _) => skip.text.clone(),
         (None, Some((_, why))) => why.clone(),
         (Some(Fate::Declined), _) => DECLINED.to_owned(),

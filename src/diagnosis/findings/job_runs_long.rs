@@ -34,7 +34,7 @@ finding! {
     }),
     rows: Rows::By(stuck_jobs::long),
     leads_to: LeadsTo::Leases,
-    remedies: &[Remedy::Release],
+    remedies: &[Remedy::Release, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

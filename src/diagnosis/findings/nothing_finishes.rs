@@ -30,7 +30,7 @@ finding! {
     folds: Folds::Under(Finding::stops_queue),
     rows: Rows::By(rows::all_running),
     leads_to: LeadsTo::Leases,
-    remedies: &[Remedy::Release],
+    remedies: &[Remedy::Release, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

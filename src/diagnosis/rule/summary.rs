@@ -36,6 +36,8 @@ pub(crate) struct Summary {
     pub is_shrinking: bool,
     /// Whether the jobs of the set can never succeed. Only they and a flood are worth giving up.
     pub is_hopeless: bool,
+    /// Whether giving up the stuck jobs would kill them, so that the jobs behind them start.
+    pub frees_slots: bool,
     /// Those of its finding that fit this row, the best first.
     pub remedies: Vec<Remedy>,
     /// Whether the failed jobs needn't wait for a fix.
@@ -112,7 +114,8 @@ impl Summary {
         match remedy.key() {
             Action::Terminate => self.idle_session.is_some(),
             Action::Job(JobAction::GiveUp) => {
-                (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some()
+                self.frees_slots
+                    || (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some()
             }
             Action::Job(action) => self.jobs_for(action).is_some(),
             _ => true,
@@ -126,7 +129,7 @@ impl Summary {
                 self.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned || stuck.are_workers_replaced)
             }
             Remedy::Retry => self.may_retry,
-            Remedy::GiveUp => self.is_flood && !self.is_shrinking,
+            Remedy::GiveUp => self.frees_slots || self.is_flood && !self.is_shrinking,
             // Before the fix, that would only use up attempts.
             Remedy::RunNow => !self.set.as_ref().is_some_and(|set| set.has_failed),
             Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause => true,

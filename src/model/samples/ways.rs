@@ -85,6 +85,9 @@ pub struct Ways {
     pub refuses_pause: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuses_running_give_up: bool,
+    /// Whether a worker that hears a give-up's signal kills the job, which frees its slot.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub give_up_kills: bool,
     /// Whether "run now" makes an overdue job ready without the mover.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub run_now_moves: bool,

@@ -9,7 +9,7 @@ use super::saved::Saver;
 use crate::model::{JobAction, JobRow, JobState, ShownJob};
 use crate::postgres::{Error, Param, Session, column, count_column, texts_column};
 use crate::queue::Queue;
-use crate::queue::profile::{ActionCase, ActionSql};
+use crate::queue::profile::{ActionCase, ActionSql, Stop};
 use crate::queue::row_security::HIDDEN_BY_POLICY;
 use crate::queue::statement::Named;
 use crate::queue::statement::parameters::{
@@ -200,6 +200,16 @@ impl Queue {
         }
         let jobs: Vec<String> = ids.iter().map(|id| library.by_id(&quote_literal(id))).collect();
         Some(clean(&format!("delete from {} t where {}", self.profile().relation(), jobs.join(" or "))))
+    }
+
+    /// What the action does to the run of a job in this state.
+    pub(crate) fn stop_of(&self, action: JobAction, state: Option<JobState>) -> Option<Stop> {
+        self.case(ActionCase::of(action, state)).stop
+    }
+
+    /// Such as `released`. pgwake doesn't see whether a job heeds a signal, so it never says "stopped".
+    pub(crate) fn done_word(&self, action: JobAction, state: Option<JobState>) -> &'static str {
+        if self.stop_of(action, state).is_some() { "asked to stop" } else { action.done() }
     }
 
     pub(crate) fn usual_case(&self, action: JobAction) -> ActionCase {

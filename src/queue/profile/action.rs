@@ -74,6 +74,16 @@ pub enum Compared {
     Reading,
 }
 
+/// How a library's cancel treats a job that runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Stop {
+    /// The job stays running until its own code heeds the signal.
+    Asks,
+    /// The row is cancelled at once, and a worker that hears the signal kills the job.
+    Kills,
+}
+
 /// SQL of an action on a job, the way the library does it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -91,6 +101,8 @@ pub struct ActionSql {
     pub effect: Option<String>,
     /// A danger for every job, which a preview always shows.
     pub(crate) warning: Option<String>,
+    /// What a give-up does to the run of a running job. `None`: nothing.
+    pub(crate) stop: Option<Stop>,
     pub refuse: Option<String>,
     /// `None`: the action was compared with nothing.
     pub compared: Option<Compared>,

@@ -30,7 +30,13 @@ async def arrange(_version):
     cancelled = await job("available")
     await oban.cancel_job(int(cancelled))
     stamp = {"oban_jobs.meta": "it holds the time of the cancel"}
+    # It has just started, so the library's rescue leaves it alone.
+    running = await job("executing", 1)
+    await query("update oban_jobs set attempted_at = now() at time zone 'UTC' where id = %s returning id", running)
+    signal = {"channel": "public.oban_signal", "payload": f'{{"action":"pkill","job_id":{running}}}'}
+    live = ["give-up", running, "--live"]
     cases = [
+        case("give-up", "cancel", "running", running, 0, pgwake=live, says="asked to stop", wakes=[signal]),
         case("release", "rescue", "attempts left", await job("executing", 1), 1),
         case("release", "rescue", "last attempt", await job("executing", 2), 0, says="no attempts"),
         case("retry", "retry", "attempts used", await job("discarded", 2), 1),
@@ -63,7 +69,10 @@ async def operate(calls):
 
 async def drain():
     async def none_due():
-        return not await query("select 1 from oban_jobs where state in ('available', 'executing')")
+        # The job that was asked to stop has no worker, and stays.
+        return not await query(
+            "select 1 from oban_jobs where state = 'available' or state = 'executing' and attempted_by <> '{}'"
+        )
 
     await work_until(none_due, work(CASE_WORKER))
 

@@ -119,7 +119,11 @@ async def others():
         ["runs", "procrastinate_events.rows", *(f"procrastinate_jobs.{c}" for c in changed)], alone
     )
     urgent = await waiting(queue="urgent", **LATER)
+    running = await stalled(queue="hung")
+    live = ["give-up", str(running), "--live"]
+    signal = {"channel": "procrastinate_queue_v1#hung", "payload": "abort_job_requested"}
     return [
+        case("give-up", "abort", "running", running, 0, pgwake=live, says="asked to stop", wakes=[signal]),
         case("give-up", "cancel", "ready", await waiting(), 0),
         case("give-up", "cancel", "scheduled, with a lock", await waiting(queueing_lock="k", **LATER), 0),
         case("run-now", None, "named queue", urgent, 1, wakes=wakes("urgent"), differs=differs),
@@ -160,6 +164,7 @@ OPERATIONS = {
     "retry": lambda job: manager.retry_job_by_id_async(job, now()),
     "retry_v1": lambda job: sql(RETRY_V1, id=job),
     "cancel": lambda job: manager.cancel_job_by_id_async(job),
+    "abort": lambda job: manager.cancel_job_by_id_async(job, abort=True),
 }
 
 

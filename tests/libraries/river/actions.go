@@ -60,7 +60,14 @@ func arrange() map[string]any {
 		return id
 	}
 	cancelled := func(id int64) int64 { return must(client.JobCancel(ctx, id)).ID }
+	// It has just started, so the rescuer leaves it alone.
+	running := job("running", 1)
+	must(pool.Exec(ctx, "update river_job set attempted_at = now(), tags = '{stays}' where id = $1", running))
+	stop := newCase("give-up", "cancel", "running", running, 0)
+	stop.Pgwake = append(stop.Pgwake, "--live")
+	stop.Wakes = []Wakeup{{"public.river_control", fmt.Sprintf(`"action" : "cancel", "job_id" : %d, "queue" : "mail"`, running)}}
 	cases := []Case{
+		stop,
 		newCase("release", "rescue", "attempts left", job("running", 1), 1),
 		newCase("release", "rescue", "last attempt", job("running", 2), 0),
 		newCase("release", "rescue", "cancelled while it ran", cancelled(job("running", 1)), 0),
@@ -83,7 +90,7 @@ func arrange() map[string]any {
 
 func hasNone(condition string) bool {
 	var isEmpty bool
-	check(pool.QueryRow(ctx, "select not exists (select from river_job where "+condition+")").Scan(&isEmpty))
+	check(pool.QueryRow(ctx, "select not exists (select from river_job where tags <> '{stays}' and "+condition+")").Scan(&isEmpty))
 	return isEmpty
 }
 

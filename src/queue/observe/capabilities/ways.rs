@@ -46,6 +46,7 @@ impl Queue {
             attempt_limit: habits.attempt_limit,
             refused: habits.refused.clone(),
             refuses_running_give_up: habits.refuses_running_give_up,
+            give_up_kills: habits.give_up_kills,
             run_now_moves: habits.run_now_moves,
             refuses_pause: !self.offers_pause(),
             refuses_wake_up: self.wake_refusal().is_some(),

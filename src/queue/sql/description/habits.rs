@@ -1,7 +1,7 @@
 //! How a library behaves, by its profile.
 
 use crate::model::{JobAction, Mover, OnFailure, Rescue, Served};
-use crate::queue::profile::{ActionCase, Library, Profile};
+use crate::queue::profile::{ActionCase, Library, Profile, Stop};
 use crate::text::clean;
 
 /// [`crate::model::Ways`] explains those that it has, too.
@@ -21,6 +21,7 @@ pub(in crate::queue) struct Habits {
     pub puts_jobs_off: bool,
     pub attempt_limit: Option<u32>,
     pub refuses_running_give_up: bool,
+    pub give_up_kills: bool,
 }
 
 impl Habits {
@@ -47,6 +48,7 @@ impl Habits {
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
             run_now_moves: mover.is_some_and(|mover| mover.run_now_moves),
             refused,
+            give_up_kills: library.case(ActionCase::GiveUpRunning).stop == Some(Stop::Kills),
             puts_jobs_off: job.is_put_off.is_some(),
             attempt_limit: library.attempt_limit,
             refuses_running_give_up: !library.case(ActionCase::GiveUpRunning).is_offered(),

@@ -84,6 +84,7 @@ impl Popup {
                 JobAction::Release if only.live => "Release running jobs",
                 JobAction::Release => "Release expired leases",
                 JobAction::Retry => "Retry failed jobs",
+                JobAction::GiveUp if only.live && only.ids.is_some() => "Give up stuck jobs",
                 JobAction::GiveUp => "Give up waiting jobs",
                 JobAction::RunNow if only.state == Some(JobState::Blocked) => "Run blocked jobs now",
                 JobAction::RunNow => "Run scheduled jobs now",
