@@ -8,7 +8,7 @@ use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::diagnosis::leases::uncompared::uncompared_runs;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::state::workers::words::{RESTARTED_SINCE, how_likely_gone};
+use crate::diagnosis::state::workers::words::how_likely_gone;
 use crate::diagnosis::words;
 use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
@@ -148,7 +148,8 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &Long
     let compared = match run.limit.basis {
         Basis::Heartbeat => return vec![format!("no heartbeat for {time}, limit {limit}")],
         Basis::ReplacedHolder => {
-            return vec!["its worker is probably gone".to_owned(), held, RESTARTED_SINCE.to_owned()];
+            let why = facts.about_doubt(&lease.holder, facts.roster().of_lease(lease));
+            return ["its worker is probably gone".to_owned(), held].into_iter().chain(why).collect();
         }
         Basis::Configured => format!("limit {limit}"),
         Basis::Timeout => format!("its own timeout is {limit}"),

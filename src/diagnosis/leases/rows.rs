@@ -66,7 +66,8 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
         if let Standing::Long(run) = judge.standing(lease) {
             leases.push(lease);
-            are_workers_replaced &= matches!(run.limit.basis, Basis::ReplacedHolder);
+            are_workers_replaced &=
+                matches!(run.limit.basis, Basis::ReplacedHolder) || lease.run.has_successor;
             if longest.is_none_or(|longest| run.seconds > longest.seconds) {
                 longest = Some(run);
             }
@@ -106,8 +107,12 @@ fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
         return row;
     };
     let roster = facts.roster();
-    let are_workers_replaced =
-        leases.iter().all(|lease| roster.of_lease(lease).evidence == WorkerEvidence::OthersRestarted);
+    let are_workers_replaced = leases.iter().all(|lease| {
+        matches!(
+            roster.of_lease(lease).evidence,
+            WorkerEvidence::OthersRestarted | WorkerEvidence::HasSuccessor
+        )
+    });
     let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
     let verb = if leases.len() == 1 { "has" } else { "have" };
     row.title = format!("{jobs} {verb} run for {}", age(seconds));

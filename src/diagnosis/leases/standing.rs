@@ -190,12 +190,14 @@ impl<'a> LeaseJudge<'a> {
         (seconds > (limit.seconds + waited_s).max(shortest_by_hint_s)).then_some(long)
     }
 
-    /// The limit that a job has passed, if its holder has no session and starts no jobs.
+    /// The limit that a job has passed, if its holder has no session and starts no jobs, or has a successor.
     fn limit_of_replaced(&self, lease: &Lease) -> Option<RunLimit> {
         let facts = self.facts;
-        if !lease.run.is_holder_replaced
-            || self.roster.of_lease(lease).evidence != WorkerEvidence::OthersRestarted
-        {
+        let is_replaced = match self.roster.of_lease(lease).evidence {
+            WorkerEvidence::OthersRestarted => lease.run.is_holder_replaced,
+            evidence => evidence == WorkerEvidence::HasSuccessor,
+        };
+        if !is_replaced {
             return None;
         }
         let longest_s =

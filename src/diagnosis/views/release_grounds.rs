@@ -52,6 +52,7 @@ fn ground_of(facts: Facts<'_>, lease: &Lease, standing: Standing) -> (Ground, St
         }
         (Standing::Expired, _) => Ground::Expired,
         (_, WorkerState::Gone) => Ground::ProbablyGone,
+        _ if lease.run.has_successor => Ground::ProbablyGone,
         _ if status.is_in_doubt() => Ground::MayBeGone,
         (_, WorkerState::Active) => Ground::Alive,
         _ => Ground::Unknown,

@@ -30,6 +30,9 @@ impl Roster {
         if let Some(death) = self.death_of_lease(lease) {
             return WorkerStatus { evidence: WorkerEvidence::Proof(death), since: last_sign };
         }
+        if lease.run.has_successor {
+            return WorkerStatus { evidence: WorkerEvidence::HasSuccessor, since: lease.known_start() };
+        }
         if self.predates_sessions(lease, heartbeat) {
             return WorkerStatus { evidence: WorkerEvidence::OthersRestarted, since: last_sign };
         }

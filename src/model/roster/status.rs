@@ -30,6 +30,8 @@ pub(crate) enum WorkerEvidence {
     MissedHeartbeats,
     /// It holds a job, and all sessions of the workers began after its last sign of life.
     OthersRestarted,
+    /// It holds a job, and its name now claims only as a newer process. Two processes may share a name.
+    HasSuccessor,
     Proof(Death),
     /// It has removed its row.
     SignedOff,
@@ -61,7 +63,7 @@ impl WorkerStatus {
         use WorkerEvidence::*;
         match self.evidence {
             Heartbeat | Claim => WorkerState::Active,
-            MissedHeartbeats | OthersRestarted => WorkerState::Silent,
+            MissedHeartbeats | OthersRestarted | HasSuccessor => WorkerState::Silent,
             Proof(_) | SignedOff | SessionEnded | AllSessionsEnded => WorkerState::Gone,
             SomeSessionEnded | Unread | Nothing => WorkerState::Unknown,
         }

@@ -108,6 +108,9 @@ pub struct RunClues {
     /// Whether its worker would hold a lock in the database, and nobody does.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_lost_lock: bool,
+    /// Whether its worker now claims jobs of this queue only as a newer process.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_successor: bool,
     /// The last sign of life in the job's own row. It may be that of an earlier run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heartbeat_at: Option<DateTime<Utc>>,

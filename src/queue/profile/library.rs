@@ -255,6 +255,9 @@ pub struct JobSql {
     pub timeout: Option<String>,
     /// Whether a running job's worker would hold a lock in the database, and nobody does.
     pub has_lost_lock: Option<String>,
+    /// Whether the worker of a running job now claims only as a newer process.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub has_successor: Option<String>,
     pub finished_at: Option<String>,
     /// When a job was cancelled. By default `finished_at`.
     #[serde(skip)]
@@ -461,6 +464,7 @@ impl Library {
         (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
         job.has_lost_lock = None;
+        job.has_successor = None;
         job.updated_at = None;
         job.cancelled_at = None;
         job.heartbeat_at = None;

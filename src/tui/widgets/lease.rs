@@ -121,9 +121,9 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
             None if evidence == WorkerEvidence::Claim => ui.piece("● active", Role::Ok),
             None => ui.piece("● alive", Role::Ok),
         },
-        WorkerEvidence::MissedHeartbeats | WorkerEvidence::OthersRestarted => {
-            missing(format!("silent {}", age(seconds)))
-        }
+        WorkerEvidence::MissedHeartbeats
+        | WorkerEvidence::OthersRestarted
+        | WorkerEvidence::HasSuccessor => missing(format!("silent {}", age(seconds))),
         WorkerEvidence::Proof(Death::Unlocked) => missing("lost lock".to_owned()),
         WorkerEvidence::Proof(_) => missing(format!("dead {}", ago(seconds))),
         WorkerEvidence::SignedOff | WorkerEvidence::SessionEnded | WorkerEvidence::AllSessionsEnded => {

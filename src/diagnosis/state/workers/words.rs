@@ -4,7 +4,7 @@ use crate::diagnosis::state::facts::Facts;
 use crate::model::{Death, Holder, WorkerEvidence, WorkerState, WorkerStatus};
 use crate::text::{age, ago};
 
-pub(in crate::diagnosis) const RESTARTED_SINCE: &str = "all workers have restarted since";
+const RESTARTED_SINCE: &str = "all workers have restarted since";
 /// A release doesn't help while no worker takes the jobs.
 pub(in crate::diagnosis) const START_WORKERS: &str = "start the workers";
 
@@ -21,7 +21,11 @@ pub(in crate::diagnosis) fn describe_death(death: Death, holder: &str) -> String
 
 /// How sure it is that a worker in doubt has gone, short of a proof.
 pub(in crate::diagnosis) fn how_likely_gone(status: WorkerStatus) -> &'static str {
-    if status.state() == WorkerState::Gone { "is probably gone" } else { "may be gone" }
+    if status.state() == WorkerState::Gone || status.evidence == WorkerEvidence::HasSuccessor {
+        "is probably gone"
+    } else {
+        "may be gone"
+    }
 }
 
 impl Facts<'_> {
@@ -35,6 +39,7 @@ impl Facts<'_> {
                 format!("{name} has sent no heartbeat for {}", age(seconds))
             }
             WorkerEvidence::OthersRestarted => RESTARTED_SINCE.to_owned(),
+            WorkerEvidence::HasSuccessor => format!("{name} has restarted since"),
             WorkerEvidence::SignedOff => format!("{name} left {}", ago(seconds)),
             WorkerEvidence::SessionEnded => format!("the session of {name} ended {}", ago(seconds)),
             WorkerEvidence::AllSessionsEnded => about_all_sessions(seconds),

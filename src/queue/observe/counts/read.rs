@@ -142,6 +142,7 @@ pub(in crate::queue) fn lease(row: &Row, counting: Counting) -> Result<Lease, Er
             timeout_s: column::<Option<f64>>(row, "timeout")?
                 .filter(|seconds| seconds.is_finite() && *seconds > 0.0),
             has_lost_lock: column::<Option<bool>>(row, "unlocked")? == Some(true),
+            has_successor: column::<Option<bool>>(row, "has_successor")? == Some(true),
             heartbeat_at: column(row, "beat")?,
             due: column(row, "due")?,
             ..RunClues::default()

@@ -41,7 +41,7 @@ impl LibraryBuilder<'_> {
         Some(format!(
             "select * from (\n\
              ({selects})\n\
-             ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due){merging}",
+             ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor){merging}",
             selects = selects.join(")\nunion all\n(")
         ))
     }
@@ -66,7 +66,7 @@ impl LibraryBuilder<'_> {
              {until}, {attempts}, {most}, {queue},\n       \
              {started}, {expiries} as expiries,\n       \
              {hint}, ({timeout})::float8, ({unlocked})::bool,\n       \
-             {beat}, {due} as due",
+             {beat}, {due} as due, ({has_successor})::bool",
             id = self.types.excerpt(&self.id(), ID),
             token = self.types.excerpt(&self.token(), ID),
             holder = self.text(Some(&lease.holder), NAME),
@@ -80,6 +80,7 @@ impl LibraryBuilder<'_> {
             hint = self.start_hint(),
             timeout = job.timeout.as_deref().unwrap_or("null"),
             unlocked = job.has_lost_lock.as_deref().unwrap_or("null"),
+            has_successor = job.has_successor.as_deref().unwrap_or("null"),
             beat = self.finite(job.heartbeat_at.as_ref()),
             due = self.due_of_run()
         )

@@ -290,3 +290,27 @@ async fn a_quartz_cron_trigger_in_error_warns_without_a_grant_on_the_simple_trig
     table.connect_as(&role);
     assert_check(&table, 1, "billing won't run again");
 }
+
+#[tokio::test]
+async fn the_orphans_of_an_oban_node_that_has_restarted_under_its_name_are_told_from_hung_jobs() {
+    let table = Table::of("oban").await;
+    // The producer of the jobs before and after the three that still run, and whether the node has restarted.
+    for (before, after, has_restarted) in
+        [("old", "new", true), ("old", "old", false), ("twin", "twin", false)]
+    {
+        let rows = format!(
+            "truncate oban_jobs;
+             insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, attempted_by, inserted_at, scheduled_at,
+                                    attempted_at, completed_at)
+             select case when runs then 'executing' else 'completed' end::oban_job_state, 'default', 'sync', '{{}}', 1, 20,
+                    array['shop@a', case when runs then 'old' when ago > 420 then '{before}' else '{after}' end], t, t, t,
+                    case when not runs then t + '0.3 s' end
+             from generate_series(600, 1, -1) ago,
+                  lateral (select now() at time zone 'UTC' - ago * interval '1 s' t, ago between 420 and 422 runs) j"
+        );
+        table.sql(&rows).await;
+        let line = table.run(Whole, &["check"]).out;
+        assert!(line.contains("stuck"), "{line}");
+        assert_eq!(line.contains("probably gone"), has_restarted, "{before} {after}: {line}");
+    }
+}
