@@ -79,6 +79,16 @@ pub(super) async fn preview(
         preview.older_jobs = near.older_jobs;
         reasons.push(near.text);
     }
+    if jobs.is_empty() || only.cause.is_some() || only.error.is_some() {
+        let waiting = Box::pin(near_misses::count_in_back_off(scene, only)).await?;
+        let at_limit = jobs.iter().filter(|job| job.state == Some(JobState::Scheduled)).count() as u64;
+        preview.jobs_in_back_off = waiting.jobs.saturating_sub(at_limit);
+        if preview.jobs_in_back_off > 0 {
+            let at_least = if waiting.is_cut { "≥" } else { "" };
+            let jobs = counted(preview.jobs_in_back_off, "job");
+            reasons.push(format!("{at_least}{jobs} left alone: waiting for the next attempt, which pgwake job run-now brings forward"));
+        }
+    }
     reasons.extend(Box::pin(queue.unrecorded(session, action, only)).await?);
     let mut left_out = (!reasons.is_empty()).then(|| reasons.join("; "));
     if only.careful {

@@ -58,6 +58,28 @@ pub(super) async fn count(
     }))
 }
 
+/// The jobs that a retry leaves alone, because they wait for their next attempt. 0 if "run now" can't take them, or they can't be counted.
+pub(super) async fn count_in_back_off(scene: Scene<'_>, only: &JobMatch) -> Result<Count, Error> {
+    let Scene { session, queue, action, .. } = scene;
+    if action != JobAction::Retry
+        || only.state.is_some()
+        || queue.action_refusal(JobAction::RunNow).is_some()
+    {
+        return Ok(Count::default());
+    }
+    match queue.matching_jobs(session, JobAction::RunNow, &only.in_back_off(), MOST_COUNTED).await {
+        Ok(found) => Ok(Count { jobs: found.jobs.len() as u64, is_cut: found.more }),
+        Err(e) if e.is_session_lost() => Err(e),
+        Err(_) => Ok(Count::default()),
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Count {
+    pub jobs: u64,
+    pub is_cut: bool,
+}
+
 fn why_others_stay(only: &JobMatch) -> Option<&'static str> {
     if only.has_failed {
         return Some(if only.cause.is_some() { "not failed with this error" } else { "not failed" });

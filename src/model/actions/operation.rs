@@ -267,6 +267,9 @@ pub struct Preview {
     /// How many like jobs are left alone only because they failed before [`JobMatch::ended_since`].
     #[serde(skip)]
     pub(crate) older_jobs: u64,
+    /// The jobs of a retry's filter that wait for their next attempt. "Run now" would take them.
+    #[serde(skip)]
+    pub(crate) jobs_in_back_off: u64,
 }
 
 impl Preview {
@@ -292,6 +295,7 @@ impl Preview {
             release: None,
             burst: None,
             older_jobs: 0,
+            jobs_in_back_off: 0,
         }
     }
 

@@ -107,6 +107,11 @@ impl JobMatch {
         fix_range(&mut self.ended_since, &mut self.ended_before, now);
     }
 
+    /// For the filter of a retry: its jobs that have failed, and wait for their next attempt.
+    pub(crate) fn in_back_off(&self) -> Self {
+        Self { has_failed: true, careful: false, cancelled: false, state: None, ..self.clone() }
+    }
+
     /// The part of a problem's jobs that a key offers. `None` if the action isn't for such jobs.
     pub(crate) fn for_action(&self, action: JobAction) -> Option<Self> {
         if self.state.is_some_and(|state| !action.applies_to(Some(state))) {

@@ -140,6 +140,7 @@ fn keys(ui: Ui<'_>, popup: &Popup, cells: usize, is_cut: bool) -> Vec<Piece> {
         (popup.completion().is_some(), ("→", "complete it")),
         (popup.confirmable().is_some(), ("Enter", "confirm")),
         (popup.older_jobs().is_some(), ("o", "older ones, too")),
+        (popup.has_jobs_in_back_off(), ("u", "run those that wait now")),
         (is_cut, ("↓", "read on")),
         (narrow, ("/", "narrow by time")),
         (has_copy, ("Ctrl-Y", copy)),

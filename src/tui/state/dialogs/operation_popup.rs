@@ -162,6 +162,13 @@ impl Popup {
         (is_open && preview.older_jobs > 0).then_some(preview.older_jobs)
     }
 
+    /// Whether `u` turns this retry into a "run now" of the jobs that wait for their next attempt.
+    pub(in crate::tui) fn has_jobs_in_back_off(&self) -> bool {
+        let Some(preview) = &self.preview else { return false };
+        let is_open = self.phase == Phase::Asking || preview.refusal.is_some();
+        is_open && preview.jobs_in_back_off > 0 && self.typed.is_empty() && self.narrowing.is_none()
+    }
+
     fn preview_again(&mut self) -> Outcome {
         *self = Self::new(self.operation.clone(), None);
         Outcome::Send(Intent::Preview(self.operation.clone()))
@@ -223,6 +230,13 @@ impl Popup {
         {
             only.added_since = Some(Moment::At(burst.since));
             only.added_before = Some(Moment::At(burst.before));
+            return self.preview_again();
+        }
+        if key == Key::Char('u')
+            && self.has_jobs_in_back_off()
+            && let Operation::Jobs { action, which: Which::All(only), .. } = &mut self.operation
+        {
+            (*action, *only) = (JobAction::RunNow, only.in_back_off());
             return self.preview_again();
         }
         if key == Key::Char('o')

@@ -1,5 +1,6 @@
 //! Retries, give-ups, their undo, and pauses.
 
+mod back_off;
 mod cancelled;
 mod job_sets;
 mod library_pauses;
