@@ -1,8 +1,9 @@
 //! Chooses the column for a job's type by the rows. A type's values differ, and repeat. No value leaves the server.
+//! A column that only ends in `type` or `kind` comes last, and must be filled in every row.
 //!
 //! Example: `queue` is `default` in all 30 rows, `class` has three values, and `name` has 30. The type is `class`.
 
-use super::names::type_columns;
+use super::names::{loose_type_columns, type_columns};
 use super::sample::sampled_rows;
 use crate::model::Trouble;
 use crate::postgres::{Error, Session, column};
@@ -16,14 +17,20 @@ pub(super) async fn find_type(
     shape: &Shape,
     by_names: &Layout,
 ) -> Result<Option<String>, Error> {
-    let candidates = type_columns(shape, by_names);
+    let mut candidates = type_columns(shape, by_names);
+    let well_named = candidates.len();
+    candidates.extend(loose_type_columns(shape, by_names));
     if candidates.iter().all(|candidate| by_names.is(&candidate.name, &[Role::JobType])) {
         return Ok(None);
     }
     let mut tests = Vec::new();
-    for candidate in &candidates {
+    for (place, candidate) in candidates.iter().enumerate() {
         let value = format!("hashtext(left({}::text, 200))", candidate.sql());
-        tests.push(format!("count(distinct {value}) between 2 and count({value}) / 2"));
+        let mut test = format!("count(distinct {value}) between 2 and count({value}) / 2");
+        if place >= well_named {
+            test += &format!(" and count(nullif({}::text, '')) = count(*)", candidate.sql());
+        }
+        tests.push(test);
     }
     let sql = format!(
         "select array[{}] as are_types from (select * from ({}) t limit {ROWS}) t",

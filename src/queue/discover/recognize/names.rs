@@ -116,6 +116,12 @@ const JOB_TYPE: &str = "jobtype ^type$ ^kind$ topic ^task$ taskname tasktype job
 
 const VAGUE_TYPE: &str =
     "^class$ classname$ taskslug jobslug workflowslug ^slug$ ^job$ ^action$ ^command$ ^method$ ^function";
+/// Ends like a type, as `operation_type` does.
+const LOOSE_TYPE: &str = "type$ kind$";
+/// The type of an error, a result, content, a user or a file.
+const OTHER_TYPE: &str = "err exception fail fault result outcome response status content mime media payload body data \
+                          encoding format user owner actor account customer creator author sender recipient file attachment \
+                          document image";
 /// Columns that make a table worth a closer look, as a regular expression for the server.
 pub(super) const TELLING_COLUMNS: &str = "stat(us|e)|attempt|retr|tries|lock|lease|claim|reserved|payload|error|\
                                           process|publish|sent|dispatch|complet|finish|done|run_?a|schedul|availab";
@@ -270,6 +276,17 @@ pub(super) fn type_columns<'a>(shape: &'a Shape, layout: &Layout) -> Vec<&'a Col
     }
     found.sort_by_key(|(place, _)| *place);
     found.into_iter().map(|(_, column)| column).collect()
+}
+
+/// The columns that only end like a type. Empty if a better name gives the type.
+pub(super) fn loose_type_columns<'a>(shape: &'a Shape, layout: &Layout) -> Vec<&'a Column> {
+    let is_loose = |column: &&Column| {
+        matches!(column.kind, Kind::Text | Kind::Enum)
+            && !layout.uses(&column.name)
+            && fits(&column.name, LOOSE_TYPE)
+            && !fits(&column.name, OTHER_TYPE)
+    };
+    if layout.has(Role::JobType) { Vec::new() } else { shape.columns.iter().filter(is_loose).collect() }
 }
 
 /// The columns without a role that may say that a row is over.

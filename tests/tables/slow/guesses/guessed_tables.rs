@@ -212,3 +212,25 @@ async fn an_open_question_pages_only_if_no_column_could_answer_it() {
     let ran = own.run(&["check", "--table", "letters"]);
     assert!(ran.code == 2 && ran.out.contains("assuming that every row waits"), "{}", ran.out);
 }
+
+#[tokio::test]
+async fn a_column_that_ends_in_type_is_the_type_if_it_is_always_filled_and_names_nothing_else() {
+    for (column, value, is_type) in [
+        ("operation_type", "'op' || n % 3", true),
+        ("\"syncKind\"", "'op' || n % 3", true),
+        ("operation_type", "nullif('op' || n % 3, 'op0')", false),
+        ("error_type", "'op' || n % 3", false),
+        ("content_type", "'op' || n % 3", false),
+        ("user_type", "'op' || n % 3", false),
+        ("file_kind", "'op' || n % 3", false),
+    ] {
+        let own = Own::new(&format!(
+            "create table jobs (id serial primary key, status text default 'pending', attempts int default 0, payload jsonb,
+                                created_at timestamptz default now(), {column} text);
+             insert into jobs ({column}) select {value} from generate_series(1, 30) n"
+        ))
+        .await;
+        let types = own.ok(&["job", "--types", "--table", "jobs"]);
+        assert_eq!(types.contains("op1"), is_type, "{column} = {value}: {types}");
+    }
+}
