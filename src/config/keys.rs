@@ -114,7 +114,7 @@ impl Action {
     /// Whether this action opens or changes the selected row.
     pub fn is_about_a_row(self) -> bool {
         let is_about_all = self.on_whole_list().is_some() || matches!(self, Self::Wake | Self::Worker);
-        matches!(self, Self::Open | Self::Details | Self::Payload) || self.changes() && !is_about_all
+        matches!(self, Self::Open | Self::Details) || self.changes() && !is_about_all
     }
 
     /// What this action does to all jobs of a list.
@@ -418,7 +418,7 @@ pub const KEYS: &[Binding] = &[
         Scope::OneJob,
         &[Key::Char('v')],
         ("payload", 3),
-        "show or hide a job's payload",
+        "show or hide the jobs' payloads",
     ),
     everywhere(Action::Earlier, &[Key::Char('[')], ("back in time", 9), "go back in time, one sample"),
     everywhere(Action::Later, &[Key::Char(']')], HELP_ONLY, "go forward in time, one sample"),

@@ -39,6 +39,7 @@ pub use jobs::job_list::{JobList, JobQuery};
 pub(crate) use jobs::job_list::{SearchProgress, Sums};
 pub(crate) use jobs::job_match::ColumnValue;
 pub use jobs::job_match::JobMatch;
+pub(crate) use jobs::payloads::Payloads;
 #[doc(hidden)]
 pub use messages::{event::*, intent::*};
 pub(crate) use progress::done_source::DoneSource;

@@ -162,7 +162,7 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
                 || app.selected_problem().is_some_and(|row| row.summary.offers(Action::Pause))
         }
         Action::Pause => app.list() != List::Leases && app.selected_type().is_some(),
-        Action::Payload => app.list() == List::Jobs,
+        Action::Payload => matches!(app.list(), List::Jobs | List::Leases),
         Action::NextList => {
             app.screen() == Screen::Overview
                 || matches!(app.list(), List::Types | List::Recurring | List::Causes)

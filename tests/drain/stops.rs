@@ -206,7 +206,7 @@ async fn the_stop_counts_the_jobs_that_were_still_running() {
     let scene = outbox(40, &BY_MARKER.replace('9', "1")).await;
     // All thirteen have started before the first fails.
     let together = "until test $(wc -l <ran) -ge 13; do sleep 0.05; done; false";
-    let mut screen = drain_with(&scene, "concurrency = 13", together);
+    let screen = drain_with(&scene, "concurrency = 13", together);
     let shown = screen.wait_for("t go on");
     let failed = scene.text("select count(failed_at) from outbox").await;
     assert!(failed.parse::<u32>().unwrap() >= 13, "{failed}");

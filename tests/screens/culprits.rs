@@ -160,8 +160,6 @@ fn keys_act_on_the_selected_row_of_every_list() {
     };
     assert_eq!(paused(&keys(&mut scene(|_| {}), "fz")), "invoice.render");
     assert_eq!(paused(&keys(&mut dead_workers(), "3Gz")), "invoice.render");
-    let payload = Intent::Job { queue: "jobs".into(), id: "1".into(), payload: true };
-    assert_eq!(keys(&mut dead_workers(), "3Gv"), [payload]);
     let of_type = matched(&keys(&mut scene(|_| {}), "2/invoice\na"));
     assert_eq!(of_type.job_type.as_deref(), Some("key of invoice.render"));
     assert_eq!(keys(&mut scene(|_| {}), "fA"), [], "all jobs of the list isn't the selected cause");
@@ -190,4 +188,30 @@ fn tab_shows_the_sql_and_the_right_arrow_completes_a_name() {
     assert_eq!(popup(&app), ("d".to_owned(), true));
     press(&mut app, Key::Right);
     assert_eq!(popup(&app), ("dead-b".to_owned(), true));
+}
+
+#[test]
+fn v_adds_the_payloads_of_the_leases_on_the_screen_as_a_column() {
+    let mut app = scene(|s| {
+        let leases = Vec::from_iter((1..=150).map(|id| lease(END, id, "alive", 20, 20)));
+        hold(s, leases, &[("alive", Some(1), None)]);
+    });
+    keys(&mut app, "3");
+    assert!(!text(&app, SIZE).contains("payload  "));
+    let asked = keys(&mut app, "v");
+    let [Intent::Payloads { queue, ids }] = asked.as_slice() else { panic!("{asked:?}") };
+    assert!((5..40).contains(&ids.len()), "{ids:?}");
+    let by_id = ids.iter().map(|id| (id.clone(), format!("{{\"account\": {id}}}"))).collect();
+    let answer = Event::Table(TableEvent::Payloads(crate::model::Payloads {
+        queue: queue.clone(),
+        by_id,
+        trouble: None,
+    }));
+    assert!(!serde_json::to_string(&answer).unwrap().contains("account"));
+    send(&mut app, END as f64, answer);
+    for size in [(80, 24), SIZE] {
+        assert_shows(&app, size, &[&format!("{{\"account\": {}}}", ids[0])]);
+    }
+    keys(&mut app, "v");
+    assert!(!text(&app, SIZE).contains("account"));
 }

@@ -451,8 +451,9 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, false))));
     assert_eq!(keys(&mut app, "v"), [ask(true)]);
     press(&mut app, Key::Esc);
-    assert_eq!(keys(&mut app, "v"), [ask(true)], "v opens it with its payload");
-    press(&mut app, Key::Esc);
+    let ids = Vec::from_iter(app.jobs().iter().map(|job| job.id.clone()));
+    assert_eq!(keys(&mut app, "v"), [Intent::Payloads { queue: "jobs".into(), ids }], "in the list");
+    assert_eq!(keys(&mut app, "v"), []);
     press(&mut app, Key::Esc);
     assert!(app.jobs_view().is_none());
     let mut shown = setup();

@@ -168,7 +168,10 @@ impl IntentRunner {
                         }
                         continue;
                     }
-                    Intent::Jobs { .. } | Intent::StopSearch | Intent::Job { .. } => &reads,
+                    Intent::Jobs { .. }
+                    | Intent::StopSearch
+                    | Intent::Job { .. }
+                    | Intent::Payloads { .. } => &reads,
                     Intent::Run(ref preview) if preview.is_careful() => &retries,
                     Intent::Preview(_) | Intent::Run(_) => &actions,
                     _ => &others,

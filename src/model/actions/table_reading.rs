@@ -108,6 +108,7 @@ pub enum TableIntent {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum TableEvent {
     Drain(crate::model::DrainEvent),
+    Payloads(crate::model::Payloads),
     Offers(Vec<Offer>),
     Reading(TableReading),
     Saved { queue: String, path: String },

@@ -2,4 +2,5 @@
 
 pub(super) mod job_list;
 pub(super) mod job_match;
+pub(super) mod payloads;
 pub(crate) mod search_terms;

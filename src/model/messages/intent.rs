@@ -64,6 +64,11 @@ pub enum Intent {
         /// Whether to read the start of the payload.
         payload: bool,
     },
+    #[doc(hidden)]
+    Payloads {
+        queue: String,
+        ids: Vec<String>,
+    },
     Pace {
         interval_ms: u64,
     },

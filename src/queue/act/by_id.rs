@@ -104,6 +104,16 @@ impl Queue {
         Ok(look_up(session, &self.each_job(), ids, |_| Ok(())).await?.found.into_keys().collect())
     }
 
+    /// The beginning of each job's payload, by the index of its id.
+    pub(crate) async fn payloads(
+        &self,
+        session: &Session,
+        ids: &[String],
+    ) -> Result<HashMap<usize, Option<String>>, Error> {
+        let sql = self.builder().for_each_id(|builder, id| builder.job_with_id(id, true));
+        Ok(look_up(session, &sql, ids, |row| Ok(self.read_job(row)?.payload.text)).await?.found)
+    }
+
     fn each_job(&self) -> Statement {
         self.builder().for_each_id(|builder, id| builder.job_with_id(id, false))
     }

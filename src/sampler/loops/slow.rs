@@ -20,7 +20,7 @@ use super::looking_back::LookingBack;
 use crate::config::Sampling;
 use crate::model::{
     Backlog, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState,
-    Reading, Sink, Trouble, VacuumBlocker,
+    Payloads, Reading, Sink, TableEvent, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
 use crate::queue::{BATCH, Fact, LeaseDoubt, Queue, QueueError, SearchLimits};
@@ -32,6 +32,7 @@ use crate::sampler::reads::readings::{Audience, Budget, Context, Readings, Surve
 use crate::sampler::reads::server_figures::Clock;
 use crate::sampler::reads::{server_figures, standby, vacuum_blockers};
 use crate::sampler::setup::Setup;
+use crate::text::clean;
 
 const DEADLINE: Duration = Duration::from_secs(5);
 const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
@@ -262,8 +263,32 @@ impl SlowSampler {
                 });
                 Some(Event::Job(Box::new(detail)))
             }
+            Intent::Payloads { queue, ids } => {
+                let mut answer = Payloads { queue: queue.clone(), ..Payloads::default() };
+                let mut found = Box::pin(self.payloads(queue, ids)).await.unwrap_or_else(|e| {
+                    answer.trouble = Some(e.trouble().to_string());
+                    HashMap::new()
+                });
+                for (at, id) in ids.iter().enumerate() {
+                    answer
+                        .by_id
+                        .insert(id.clone(), clean(&found.remove(&at).flatten().unwrap_or_default()));
+                }
+                Some(Event::Table(TableEvent::Payloads(answer)))
+            }
             _ => None,
         }
+    }
+
+    async fn payloads(
+        &mut self,
+        name: &str,
+        ids: &[String],
+    ) -> Result<HashMap<usize, Option<String>>, Error> {
+        let deadline = self.setup.sampling.probe_timeout * READING_STATEMENTS;
+        let (session, queue) = self.find_queue(name).await?;
+        let found = with_deadline(deadline, queue.payloads(session, ids)).await;
+        self.drop_if_lost(found)
     }
 
     async fn begin_list(&mut self, name: &str, query: &JobQuery) -> Result<Listing, Error> {

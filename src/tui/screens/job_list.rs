@@ -1,4 +1,4 @@
-//! Lists of single jobs: those of a type, a cause or a search, and the latest of the selected type. They never show payloads.
+//! Lists of single jobs: those of a type, a cause or a search, and the latest of the selected type.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -258,5 +258,6 @@ fn row(ui: Ui<'_>, job: &JobRow, w: Widths<'_, JobColumn>) -> Vec<Vec<Piece>> {
         JobColumn::Attempts => grid::right_cell(ui, &job.runs_text(), cells, Role::Text),
         JobColumn::Worker => grid::text_cell(ui, holder, cells, Role::Text),
         JobColumn::Error => vec![ui.piece(fit(error, cells), Role::Dim)],
+        JobColumn::Payload => vec![ui.piece(fit(ui.app.payload_of(&job.id), cells), Role::Text)],
     })
 }

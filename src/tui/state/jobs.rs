@@ -172,22 +172,16 @@ fn open_jobs(app: &mut App, query: JobQuery, title: String, now: Now) -> Option<
     Some(intent)
 }
 
-pub(super) fn open_selected_job(app: &mut App, payload: bool, now: Now) -> Option<Intent> {
+pub(super) fn open_selected_job(app: &mut App, now: Now) -> Option<Intent> {
     let list = if app.list() == List::Leases { List::Leases } else { List::Jobs };
     let id = app.table(list).selection.key()?.id.clone();
     let queue = app.queue()?.name.clone();
-    open_job(app, queue, id, payload, now)
+    open_job(app, queue, id, now)
 }
 
-pub(super) fn open_job(
-    app: &mut App,
-    queue: String,
-    id: String,
-    payload: bool,
-    now: Now,
-) -> Option<Intent> {
+pub(super) fn open_job(app: &mut App, queue: String, id: String, now: Now) -> Option<Intent> {
     ensure_connected(app, now)?;
-    let payload = payload || app.setup.show_payloads;
+    let payload = app.shows_payloads() || app.setup.show_payloads;
     let intent = Intent::Job { queue: queue.clone(), id: id.clone(), payload };
     let view = JobView { queue, id, payload, detail: None, is_asked: true, top: 0 };
     app.dialog = Some(Dialog::Job(Box::new(view)));
@@ -239,7 +233,7 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
                 arrange(app, List::Jobs);
                 // a search for an id opens that job, unless the user has opened a dialog in the meantime
                 let found = found.filter(|_| app.dialog.is_none())?;
-                return open_job(app, queue, found, false, now);
+                return open_job(app, queue, found, now);
             }
         }
         Event::Job(detail) => {

@@ -23,6 +23,7 @@ mod log;
 mod long_action;
 mod navigation;
 mod past;
+mod payloads;
 mod problems;
 mod queues;
 mod setup;
@@ -198,6 +199,8 @@ pub struct App {
     /// Whether a person has moved the cursor of the Overview to a list. Until then, the problems have it.
     has_left_problems: bool,
     selected_job: details::SelectedJob,
+    /// `None` while it's hidden.
+    payload_column: Option<payloads::PayloadColumn>,
     board: Board,
     /// Whether going back from the Overview leads to the table of all queues.
     came_from_board: bool,

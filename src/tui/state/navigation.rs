@@ -172,11 +172,11 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
         List::Recurring if app.selected_type().is_none() => app.dialog = Some(Dialog::Details { top: 0 }),
         List::Types | List::Recurring => return open_type(app, now),
         List::Causes => return open_cause(app, now),
-        List::Jobs | List::Leases => return open_selected_job(app, false, now),
+        List::Jobs | List::Leases => return open_selected_job(app, now),
         List::Workers => {
             let job = if app.screen == Screen::WakeUps { app.job_of_path(now) } else { None };
             if let Some((queue, id)) = job {
-                return open_job(app, queue, id, false, now);
+                return open_job(app, queue, id, now);
             }
             let key = app.table(List::Workers).selection.key();
             let line = key.and_then(|key| app.worker_named(&key.id)).cloned();
@@ -189,7 +189,7 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
         List::Events => {
             let line = app.selected_event();
             if let Some((queue, id)) = line.and_then(|l| l.job.clone()) {
-                return open_job(app, queue, id, false, now);
+                return open_job(app, queue, id, now);
             }
             let alert = line.and_then(|l| find(l.alert?));
             app.dialog = match alert {

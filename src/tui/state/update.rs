@@ -13,8 +13,7 @@ use super::dialogs::tables::{explain_table, on_table_event};
 use super::embedded_worker::{note_start, on_handler, on_no_start, toggle_worker};
 use super::incoming::{on_sample, on_silence, on_wake, on_worker};
 use super::jobs::{
-    LIST_EVERY, follow_counts, on_answer, open_job, open_selected_job, read_latest_jobs, refresh_job,
-    search_jobs,
+    LIST_EVERY, follow_counts, on_answer, open_job, read_latest_jobs, refresh_job, search_jobs,
 };
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
 use super::lessons::story;
@@ -30,7 +29,7 @@ use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
 use super::{
     AlertList, App, Cursor, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, job_sets,
-    long_action, problems, shown_row,
+    long_action, payloads, problems, shown_row,
 };
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
@@ -85,6 +84,7 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     }
     intents.extend(details::read_selected_job(app, now));
     intents.extend(read_latest_jobs(app, now));
+    intents.extend(payloads::read_shown(app, now));
     let on = app.shows(Screen::WakeUps);
     if on != was_watching {
         intents.push(Intent::Watch { on });
@@ -331,7 +331,7 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         {
             app.table_mut(gone.list).selection.release();
             let queue = app.queue()?.name.clone();
-            return open_job(app, queue, gone.key.id, false, now);
+            return open_job(app, queue, gone.key.id, now);
         }
         let list = app.list();
         let table = app.table_mut(list);
@@ -497,9 +497,9 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Top => move_cursor(app, isize::MIN),
         Action::Bottom => move_cursor(app, isize::MAX),
         Action::NextList => next_list(app),
-        Action::Open | Action::Payload if is_list_empty(app, now) => notice(app, "no row is selected", now),
+        Action::Open if is_list_empty(app, now) => notice(app, "no row is selected", now),
         Action::Open => return open_selected(app, now),
-        Action::Payload => return open_selected_job(app, true, now),
+        Action::Payload => payloads::toggle(app, now),
         Action::Job(JobAction::Release) if app.holds_by_lock() => release_lock::offer(app, None, now),
         Action::ReleaseExpired if app.holds_by_lock() => release_lock::explain(app),
         Action::Job(action) => {
@@ -597,7 +597,7 @@ fn run_item(app: &mut App, item: Item, now: Now) -> Option<Intent> {
         Item::LeasesOf(worker) => show_leases_of(app, worker),
         Item::Job(id) => {
             let queue = app.queue()?.name.clone();
-            return open_job(app, queue, id, false, now);
+            return open_job(app, queue, id, now);
         }
         Item::Runbook(alert) => app.dialog = Some(Dialog::Runbook { alert, top: 0, listed: false }),
     }

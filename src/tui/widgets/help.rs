@@ -143,8 +143,8 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
              cursor to the workers and the figures, and Enter explains a row."
         }
         Screen::Jobs if ui.app.jobs_view().is_some() => {
-            "Jobs as they were when the list was read. Enter opens a job. Its payload stays hidden until you press the \
-             key for it."
+            "Jobs as they were when the list was read. Enter opens a job. Payloads stay hidden until you press the \
+             key for them."
         }
         Screen::Jobs => {
             "Jobs by type, read every 2 s, and why jobs failed, every 15 s. ≥ marks a count that stopped early. Enter lists the \

@@ -8,4 +8,5 @@ mod in_the_way;
 mod library_actions;
 mod library_signals;
 mod statements;
+mod stopping;
 mod undo;

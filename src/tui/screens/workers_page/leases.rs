@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::{dim_lines, draw_footnotes, draw_panel};
 use crate::model::{Lease, RowLocks, Sample, Screen};
-use crate::text::{count, counted};
+use crate::text::{count, counted, fit};
 use crate::tui::paint::{Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
 use crate::tui::widgets::column_widths::favour;
@@ -117,5 +117,6 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
         LeaseColumn::Held => grid::right_cell(ui, &held, cells, role),
         LeaseColumn::Attempts => grid::right_cell(ui, &lease.runs_text(), cells, role),
         LeaseColumn::Backend => grid::right_cell(ui, &backend, cells, Role::Dim),
+        LeaseColumn::Payload => vec![ui.piece(fit(ui.app.payload_of(&lease.id), cells), Role::Text)],
     })
 }

@@ -6,7 +6,7 @@ use super::table_view::TableView;
 use crate::config::keys::Action;
 use crate::model::{Intent, Now, TableEvent, TableIntent};
 use crate::tui::state::log::events::Tone;
-use crate::tui::state::{App, notice, refuse};
+use crate::tui::state::{App, notice, payloads, refuse};
 
 pub(in crate::tui::state) fn explain_table(app: &mut App, now: Now) -> Option<Intent> {
     let in_replay = app.playing.is_some().then(|| "this is a recording".to_owned());
@@ -63,6 +63,7 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
             }
         }
         (TableEvent::Reading(_), _) => {}
+        (TableEvent::Payloads(answer), _) => payloads::on_answer(app, answer),
         (TableEvent::Drain(event), _) => on_drain(app, event, now),
         (TableEvent::Saved { queue, path }, view) => {
             match view.filter(|view| view.next.is_some() && !view.needs_answer()) {

@@ -67,7 +67,7 @@ pub(super) fn of_causes(app: &App) -> Heads {
 }
 
 pub(super) fn of_jobs(app: &App) -> Heads {
-    let Some(Sample { ways, .. }) = app.sample() else { return Heads::new() };
+    let Some(Sample { ways, .. }) = app.sample() else { return vec![JobColumn::Payload.head()] };
     let jobs = app.jobs.as_ref().and_then(|view| view.list.as_ref()?.0.jobs.value());
     let has_errors = jobs.into_iter().flatten().any(|job| job.error.is_some());
     let none = |has: fn(&JobRow) -> bool| jobs.is_some_and(|jobs| !jobs.iter().any(has));
@@ -81,17 +81,19 @@ pub(super) fn of_jobs(app: &App) -> Heads {
         (ways.unrecorded.attempts, &[JobColumn::Attempts]),
         (ways.unrecorded.errors && !has_errors, &[JobColumn::Error]),
         (app.names_no_workers(), &[JobColumn::Worker]),
+        (!app.shows_payloads(), &[JobColumn::Payload]),
     ])
 }
 
 pub(super) fn of_leases(app: &App) -> Heads {
-    let Some(sample) = app.sample() else { return Heads::new() };
+    let Some(sample) = app.sample() else { return vec![LeaseColumn::Payload.head()] };
     heads(&[
         (sample.ways.unrecorded.types, &[LeaseColumn::Type]),
         (sample.ways.unrecorded.attempts || app.holds_by_lock(), &[LeaseColumn::Attempts]),
         (sample.ways.lacks_lease_ends, &[LeaseColumn::Expiry]),
         (app.names_no_workers(), &[LeaseColumn::Worker]),
         (lacks_reports(sample), &[LeaseColumn::Backend]),
+        (!app.shows_payloads(), &[LeaseColumn::Payload]),
     ])
 }
 

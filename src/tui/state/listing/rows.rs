@@ -111,6 +111,7 @@ columns!(JobColumn of JobRow {
     Error => growing("error", 16, 400, 1)
         .fitting(|j: &JobRow| j.error.as_deref().unwrap_or(""))
         .by(|j| text(j.error.as_ref()?)),
+    Payload => growing("payload", 24, 400, 0),
 });
 
 impl Row for JobRow {
@@ -135,6 +136,7 @@ columns!(LeaseColumn of Lease {
     Expiry => fixed("expires in", EXPIRY, false, 0).by(|l| time(l.expires?)),
     Attempts => fixed("attempts", 9, true, 3).by(|l| number(l.attempts? as f64)),
     Backend => fixed("backend", 8, true, 5),
+    Payload => growing("payload", 24, 400, 0),
 });
 
 impl Row for Lease {

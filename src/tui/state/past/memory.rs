@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::history::SPAN;
 use super::time::Past;
-use crate::model::{ClaimOutcome, Event, Link, Listen, Now, Stamped, WorkerEvent};
+use crate::model::{ClaimOutcome, Event, Link, Listen, Now, Stamped, TableEvent, WorkerEvent};
 
 /// Events that are kept. Wake-ups take one per second and channel.
 const KEEP: usize = 10_000;
@@ -24,7 +24,12 @@ impl Journal {
     pub(in crate::tui::state) fn keep(&mut self, event: &Event, now: Now) {
         let mono_ms = u64::try_from(now.mono.as_millis()).unwrap_or(u64::MAX);
         match event {
-            Event::Sample(_) | Event::Backlog(_) | Event::Jobs(_) | Event::Job(_) | Event::Moments(_) => {
+            Event::Sample(_)
+            | Event::Backlog(_)
+            | Event::Jobs(_)
+            | Event::Job(_)
+            | Event::Table(TableEvent::Payloads(_))
+            | Event::Moments(_) => {
                 return;
             }
             Event::Worker(WorkerEvent::Claim {

@@ -1,0 +1,65 @@
+//! `x` on a problem with stuck jobs, where the library's cancel kills them.
+
+use crate::program::Screen;
+use crate::support::queue::{ask, run};
+use crate::support::sized_table::Reach::Whole;
+use crate::support::sized_table::Table;
+
+/// Three exports have hung for four minutes, and mails wait behind them.
+async fn hung_oban() -> Table {
+    let table = Table::of("oban").await;
+    table
+        .sql(
+            "truncate oban_jobs;
+             insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, attempted_by, inserted_at, scheduled_at,
+                                    attempted_at, completed_at)
+             select state::oban_job_state, 'default', case when ago > 239 then 'export' else 'mail' end, '{}', ran::int, 20,
+                    case when ran then '{shop@a,1}'::text[] end, t, t, case when ran then t end,
+                    case when state = 'completed' then t + '0.3 s' end
+             from generate_series(400, 1, -1) ago,
+                  lateral (select now() at time zone 'UTC' - ago * interval '1 s' t, ago > 239 ran,
+                                  case when ago > 242 then 'completed' when ago > 239 then 'executing' else 'available' end state) j",
+        )
+        .await;
+    table
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_verdict_offers_to_stop_hung_jobs_and_takes_only_them_after_a_typed_count() {
+    let table = hung_oban().await;
+    let node = table.db.connect().await;
+    run(&node, "listen \"public.oban_insert\"").await;
+    let mut screen = Screen::start(&[table.db.conninfo()], &[], (120, 36));
+    screen.wait("the key", |text| text.lines().nth(2).is_some_and(|line| line.contains("x give up")));
+    screen.press("x");
+    screen.wait_for("beside the first run");
+    screen.press("3\r");
+    screen.wait_for("3 jobs asked to stop");
+    let cancelled = "select string_agg(worker, ' ') from oban_jobs where state = 'cancelled'";
+    assert_eq!(ask(&node, cancelled).await.unwrap(), "export export export");
+}
+
+#[tokio::test]
+async fn a_give_up_without_ids_leaves_the_running_jobs_and_one_with_an_id_needs_live() {
+    let table = hung_oban().await;
+    let said = |words: &[&str]| {
+        format!("{:?}", table.run(Whole, &[&["job", "give-up"], words, &["--yes"]].concat()))
+    };
+    assert!(said(&["--type", "export", "--live"]).contains("3 running jobs left alone"));
+    let id = ask(&table.db.connect().await, "select min(id) from oban_jobs where state = 'executing'")
+        .await
+        .unwrap();
+    assert!(said(&[&id]).contains("Add --live"));
+    assert!(said(&[&id, "--live"]).contains(&format!("job {id} asked to stop")));
+}
+
+#[tokio::test]
+async fn a_running_delayed_job_is_given_up_by_its_id() {
+    let table = Table::of("delayed-job").await;
+    table.sql("truncate delayed_jobs; select add_running(1, 'export')").await;
+    let client = table.db.connect().await;
+    let id = ask(&client, "select id from delayed_jobs").await.unwrap();
+    let ran = table.run(Whole, &["job", "give-up", &id, "--live", "--yes"]);
+    assert!(ran.code == 0 && ran.err.contains("may still finish it"), "{ran:?}");
+    assert_eq!(ask(&client, "select count(failed_at) from delayed_jobs").await.unwrap(), "1");
+}
