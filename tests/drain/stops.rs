@@ -160,8 +160,11 @@ async fn a_retry_gives_one_more_attempt_to_rows_at_the_limit_and_leaves_other_wa
         let attempts = "select string_agg(attempts::text, ' ' order by id) from outbox";
 
         let shown = job(&["3"]);
-        assert!(shown.out.contains("no attempt left") && shown.out.contains("job retry 3"), "{shown:?}");
-        assert!(!job(&["2"]).out.contains("no attempt left"));
+        assert!(
+            shown.out.contains("it has no attempt left") && shown.out.contains("job retry 3"),
+            "{shown:?}"
+        );
+        assert!(!job(&["2"]).out.contains("it has no attempt left"));
         let refused = job(&["retry", "2", "--yes"]);
         assert!(refused.code != 0 && format!("{refused:?}").contains("only a failed job"), "{refused:?}");
         assert_eq!(job(&["retry", "3", "--yes"]).code, 0);

@@ -4,7 +4,7 @@ use crate::config::keys::Action;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::views::statements;
 use crate::model::{DrainProgress, Embedded};
-use crate::text::{count, counted};
+use crate::text::{clean, count, counted};
 use crate::tui::Ui;
 
 /// A backlog also shrinks if its jobs fail, so a drain isn't called "catching up".
@@ -58,7 +58,10 @@ fn skipped_jobs(ui: Ui<'_>, progress: &DrainProgress) -> u64 {
     let mut jobs = progress.skipped;
     for by_type in facts.backlog.iter().flat_map(|backlog| [&backlog.ready, &backlog.scheduled]) {
         let types = by_type.value().into_iter().flat_map(|all| &all.types);
-        jobs += types.filter(|of| progress.left_out.contains(&of.key)).map(|of| of.jobs).sum::<u64>();
+        jobs += types
+            .filter(|of| progress.left_out.iter().any(|name| clean(name) == of.job_type))
+            .map(|of| of.jobs)
+            .sum::<u64>();
     }
     let counts = &facts.sample.counts;
     match counts.ready.exact_value() {
