@@ -8,7 +8,7 @@
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Lease, SessionMark};
+use crate::model::{Lease, SessionMark, WorkerState};
 
 pub(in crate::diagnosis) fn would_free_slots(facts: Facts<'_>, stuck: &[&Lease]) -> bool {
     if !facts.sample.ways.give_up_kills || !has_listener(facts) {
@@ -16,8 +16,9 @@ pub(in crate::diagnosis) fn would_free_slots(facts: Facts<'_>, stuck: &[&Lease])
     }
     let (roster, causes) = (facts.roster(), facts.causes());
     stuck.iter().all(|lease| {
-        let status = roster.of_lease(lease);
-        let is_worker_there = !status.is_missing() && !status.is_in_doubt();
+        // A worker that had only been restarted would have free slots, and no job would wait behind these.
+        let is_replaced = lease.run.has_successor || lease.run.is_holder_replaced;
+        let is_worker_there = roster.of_lease(lease).state() != WorkerState::Gone && !is_replaced;
         is_worker_there && causes.iter().any(|cause| waits_behind(facts, cause, lease, stuck))
     })
 }
