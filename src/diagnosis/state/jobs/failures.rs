@@ -103,7 +103,8 @@ pub(in crate::diagnosis) fn read_ago_s(facts: Facts<'_>) -> f64 {
 
 pub(in crate::diagnosis) fn most_failing_type<'a>(facts: Facts<'a>) -> Option<&'a str> {
     let types = facts.sample.activity.attempts.current()?.types.iter();
-    Some(&types.max_by_key(|of| of.outcomes.last_minute.failed)?.job_type)
+    let worst = types.max_by_key(|of| of.outcomes.last_minute.failed)?;
+    (worst.outcomes.last_minute.failed > 0).then_some(&worst.job_type)
 }
 
 /// The most common error. A rare type has none among the newest attempts.
