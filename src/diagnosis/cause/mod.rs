@@ -99,8 +99,7 @@ fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
     if let Some(PassedOver { job_type, why }) = passed_over {
         return Blame::PassedOver { job_type, why };
     }
-    let only_starts_since = facts.sample.activity.pace.as_ref().and_then(|pace| pace.only_restarts_since);
-    if only_starts_since.is_some_and(|at| facts.ago_s(at) > line.record.wait_limit_s) {
+    if do_jobs_only_start(line) {
         return Blame::OnlyStarts;
     }
     if line.stands_still() {
@@ -116,4 +115,15 @@ fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
         Some(job_type) => Blame::WaitsAlone { job_type },
         None => Blame::Unknown,
     }
+}
+
+/// Whether no job has finished for as long as one may wait, although jobs run or keep starting.
+fn do_jobs_only_start(line: &Line<'_>) -> bool {
+    let (facts, limit_s) = (line.facts, line.record.wait_limit_s);
+    let Some(pace) = &facts.sample.activity.pace else { return false };
+    let (Some(since), Some(last_start)) = (pace.only_restarts_since, pace.last_progress) else {
+        return false;
+    };
+    facts.ago_s(since) > limit_s
+        && (!line.leases.is_empty() || (last_start - since).as_seconds_f64() > limit_s)
 }
