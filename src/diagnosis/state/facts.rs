@@ -117,12 +117,17 @@ impl<'a> Facts<'a> {
         })
     }
 
-    /// `1,204 ready, the oldest for 4m12s`.
+    /// `1,204 ready, the oldest for 4m12s`. If a younger job is late by its type's own limit, that type follows.
     pub(in crate::diagnosis) fn waiting(&self) -> String {
-        match self.about_oldest() {
-            Some(oldest) => format!("{}, {oldest}", self.about_ready()),
-            None => self.about_ready(),
+        let Some(oldest) = self.about_oldest() else { return self.about_ready() };
+        let mut text = format!("{}, {oldest}", self.about_ready());
+        let late = self.lateness();
+        if let Some(name) =
+            late.job_type.filter(|_| late.seconds > late.limit_s && late.seconds * 2.0 < self.oldest())
+        {
+            text += &format!(" · {name} has waited {}, limit {}", age(late.seconds), age(late.limit_s));
         }
+        text
     }
 
     pub(in crate::diagnosis) fn about_ready(&self) -> String {
