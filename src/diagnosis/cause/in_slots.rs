@@ -4,8 +4,7 @@
 //! ones, or if its runs take their usual time and a flood explains the backlog.
 //!
 //! Slow jobs end now and then, and let others through. So a blamed type stays blamed for 30 s in any case. It stays blamed for longer
-//! while a job is late, the backlog won't be gone within an hour, and the type's slow runs hold a third of the leases. If no job
-//! succeeds, one lease is enough.
+//! while a job is late, and the type's slow runs hold a third of the leases. If no job succeeds, one lease is enough.
 //!
 //! Example: reports have run for a minute in five of six slots, and mails are late. The reports are named, and the mails aren't.
 
@@ -33,12 +32,14 @@ fn stays_blamed(line: &Line<'_>, earlier: &InSlots) -> bool {
     if ago_s < LINGERS_S {
         return true;
     }
-    if line.record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S) {
-        return false;
-    }
     let Some(waited_s) = longest_late_wait_s(line) else { return false };
     let live = live_leases(line, waited_s);
-    let is_slow = |lease: &&&Lease| lease.known_run_s(line.facts.sample.taken_at) > Some(JUST_NOW_S);
+    // Leases from before the backlog aren't in the way once it's being worked off beside them. Their worker may be gone.
+    let is_worked_off = line.record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S);
+    let is_slow = |lease: &&&Lease| {
+        let run_s = lease.known_run_s(line.facts.sample.taken_at).unwrap_or(0.0);
+        run_s > JUST_NOW_S && !(is_worked_off && run_s > waited_s)
+    };
     let own = Vec::from_iter(live.iter().copied().filter(|lease| lease.job_type == earlier.job_type));
     !own.is_empty()
         && (line.record.since_success_s() > ago_s || own.iter().filter(is_slow).count() * 3 >= live.len())
