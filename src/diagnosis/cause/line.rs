@@ -49,8 +49,14 @@ impl<'a> Line<'a> {
             || self.leases.iter().any(|lease| lease.job_type == job_type)
     }
 
+    /// A type has no wait while its oldest job has only just started. Its other jobs still count.
     pub(super) fn jobs(&self) -> u64 {
-        self.record.waits.iter().filter(|wait| !wait.is_overdue).map(|wait| wait.jobs).sum()
+        let with_wait =
+            self.record.waits.iter().filter(|wait| !wait.is_overdue).map(|wait| wait.jobs).sum();
+        if self.records.table.has_leftovers {
+            return with_wait;
+        }
+        self.types.iter().map(|of| of.jobs).sum::<u64>().max(with_wait)
     }
 
     pub(super) fn is_only_backlog(&self) -> bool {

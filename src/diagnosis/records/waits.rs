@@ -59,10 +59,10 @@ pub(super) fn find(facts: Facts<'_>, queues: &BTreeMap<&str, Waiting<'_>>) -> Wa
             let Some(waited_s) = of.edge else { continue };
             // Its oldest job may be the first in the table's line, and has then waited on since it was read.
             let is_first = (waited_s + read_ago_s - first_s).abs() <= WAITS_S;
-            is_first_found |= is_first;
             if waited_s > longest_s + SAME_AGE_S {
                 hidden.push(Hidden { of, queue });
             } else {
+                is_first_found |= is_first;
                 waits.add(facts, of, queue, if is_first { first_s } else { waited_s });
             }
         }
