@@ -119,6 +119,13 @@ fn do_newer_jobs_start(line: &Line<'_>, waited_s: f64, live: &[&Lease]) -> bool 
     if live.iter().filter(is_newer).count() * 2 > live.len() {
         return true;
     }
+    // A retry may have overtaken them a while ago, but all that run now were ahead of them.
+    let was_ahead = |lease: &&Lease| lease.run.due.is_some_and(|due| facts.ago_s(due) >= waited_s);
+    if live.iter().all(was_ahead)
+        && live.iter().any(|lease| lease.known_run_s(facts.sample.taken_at) < Some(waited_s - WAITS_S))
+    {
+        return false;
+    }
     let is_overtaken = facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken);
     if !is_overtaken || !facts.leftover_jobs().is_empty() {
         return false;
