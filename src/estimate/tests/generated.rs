@@ -211,9 +211,11 @@ impl Day {
                 };
                 let waits = world.ready().iter().filter(|_| due.is_some()).map(unexcused_since).min();
                 let owed = waits.into_iter().chain(stuck).min()?;
-                // Where successes are deleted, a worker that takes a new job looks the same whether it then crashes or not.
+                // Where successes are deleted or undated, a worker that takes a new job looks the same whether it then crashes or not.
                 let may_have_worked = match fault {
-                    Workers::Crash if !world.setting.keeps_done => world.last_first_start,
+                    Workers::Crash if !world.setting.keeps_done || world.setting.lacks_end_times => {
+                        world.last_first_start
+                    }
                     _ => None,
                 };
                 Some(owed.max(world.last_success.max(may_have_worked).unwrap_or(0)))
