@@ -515,14 +515,14 @@ full join (
        case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text,
        case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries,
        case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $3::int8)
+       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $3::int8)
 union all
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512),
        case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text,
        case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries,
        case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $2::float8 = '-infinity' order by t."locked_until", t."id" limit $3::int8)
-) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)) l
+       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $2::float8 = '-infinity' order by t."locked_until", t."id" limit $3::int8)
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor)) l
     where exists (select from pgwake_groups where state = 0)
   )
   select * from n where place <= $4::int8 or (select count(*) from n) <= 300 or place in (
@@ -623,14 +623,14 @@ full join (
        case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text,
        case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries,
        case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($3::float8) order by t."locked_until", t."id" limit $4::int8)
+       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($3::float8) order by t."locked_until", t."id" limit $4::int8)
 union all
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512),
        case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text,
        case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries,
        case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $3::float8 = '-infinity' order by t."locked_until", t."id" limit $4::int8)
-) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)) l
+       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $3::float8 = '-infinity' order by t."locked_until", t."id" limit $4::int8)
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor)) l
     where exists (select from pgwake_groups where state = 0)
   )
   select * from n where place <= $5::int8 or (select count(*) from n) <= 300 or place in (
@@ -998,7 +998,7 @@ select * from (
 -- first_jobs
 select case when length(f.id) <= 400 then f.id end as id, f.attempts,
        date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
-       extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
+       false as has_put_off_job, extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
   (select (t."id")::text, (coalesce(t."next_attempt_at", t."created_at")), (t."attempts"::int8)::int8 from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now())
    and (coalesce(t."next_attempt_at", t."created_at")) >= now() - make_interval(secs => date_part('epoch', now()) - $1::float8) order by (coalesce(t."next_attempt_at", t."created_at")) limit $2::int8)
@@ -1377,14 +1377,14 @@ select * from (
        case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text,
        case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries,
        case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($1::float8) order by t."locked_until", t."id" limit $2::int8)
+       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($1::float8) order by t."locked_until", t."id" limit $2::int8)
 union all
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512),
        case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text,
        case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries,
        case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $1::float8 = '-infinity' order by t."locked_until", t."id" limit $2::int8)
-) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due);
+       null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (null)::bool from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $1::float8 = '-infinity' order by t."locked_until", t."id" limit $2::int8)
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor);
 
 -- locked_rows
 with due as materialized (

@@ -124,8 +124,8 @@ full join (
        case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512),
        case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries,
        case when (t.attempted_at) is null then greatest(case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due from "public"."river_job" t where (t.state = 'running') limit greatest($2::int8, 2000))
-) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)
+       null::timestamptz, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (null)::bool from "public"."river_job" t where (t.state = 'running') limit greatest($2::int8, 2000))
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor)
 order by until nulls last, id limit $2::int8) l
     where exists (select from pgwake_groups where state = 0)
   )
@@ -490,7 +490,7 @@ select * from (
 -- first_jobs
 select case when length(f.id) <= 400 then f.id end as id, f.attempts,
        date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
-       extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
+       false as has_put_off_job, extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
   (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
    and (t.scheduled_at) >= now() - make_interval(secs => date_part('epoch', now()) - $1::float8) order by (t.scheduled_at) limit $2::int8)
@@ -575,6 +575,31 @@ with pgwake_found as materialized (
 metadata = t.metadata || jsonb_build_object('cancel_attempted_at', now())
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
+), woke as (select 1 where false)
+select (select count(*) from freed) as changed, (select count(*) from pgwake_found) as found,
+       (select count(*) from woke) as wakeups,
+       array(select pgwake_version from pgwake_found) as versions,
+       array(select pgwake_skip from pgwake_found) as skips,
+       array(select pgwake_outcome from pgwake_found) as outcomes
+where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
+
+-- give_up_running
+with pgwake_found as materialized (
+  select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token,
+         (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder, (t.attempted_at + '3600 seconds'::interval)::timestamptz as pgwake_until, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as pgwake_due,
+         (t.attempt)::int8 as pgwake_attempts, concat_ws('/', (t.queue)::text, (t.kind)::text) as pgwake_kind, (t.queue)::text as pgwake_queue,
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome
+  from "public"."river_job" t
+  where t.ctid = any ($1::text[]::tid[]) and t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') = any ($2::text[])
+    and coalesce(((t.state = 'running')), false)
+  for update of t skip locked
+), target as materialized (
+  select * from pgwake_found where pgwake_skip is null
+), freed as (
+  update "public"."river_job" t set metadata = t.metadata || jsonb_build_object('cancel_attempted_at', now())
+  from target g where t.id = g.id
+  returning t.id, pg_notify('public.river_control',
+                            json_build_object('action', 'cancel', 'job_id', t.id, 'queue', t.queue)::text)
 ), woke as (select 1 where false)
 select (select count(*) from freed) as changed, (select count(*) from pgwake_found) as found,
        (select count(*) from woke) as wakeups,
@@ -1029,8 +1054,8 @@ select * from (
        case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512),
        case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries,
        case when (t.attempted_at) is null then greatest(case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end) end, (null)::float8, (null)::bool,
-       null::timestamptz, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due from "public"."river_job" t where (t.state = 'running') limit greatest($1::int8, 2000))
-) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)
+       null::timestamptz, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (null)::bool from "public"."river_job" t where (t.state = 'running') limit greatest($1::int8, 2000))
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor)
 order by until nulls last, id limit $1::int8;
 
 -- locked_rows
