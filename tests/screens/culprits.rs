@@ -197,7 +197,7 @@ fn v_adds_the_payloads_of_the_leases_on_the_screen_as_a_column() {
         hold(s, leases, &[("alive", Some(1), None)]);
     });
     keys(&mut app, "3");
-    assert!(!text(&app, SIZE).contains("payload  "));
+    assert!(!text(&app, SIZE).replace("v payload", "").contains("payload"));
     let asked = keys(&mut app, "v");
     let [Intent::Payloads { queue, ids }] = asked.as_slice() else { panic!("{asked:?}") };
     assert!((5..40).contains(&ids.len()), "{ids:?}");

@@ -10,7 +10,6 @@ mod saved;
 mod sql;
 mod undo;
 
-pub(crate) use by_id::ById;
 pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
 pub(crate) use matching::{Matched, Spared};

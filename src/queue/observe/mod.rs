@@ -39,6 +39,8 @@ pub(crate) use counts::question::{Detail, LeaseLimits, Question, Ranges, Rows, S
 pub(crate) use counts::subcounts::{SUBCOUNTS, Subcounts};
 pub(crate) use counts::sums::{Share, sum_by_cause, sum_by_type};
 pub(super) use filters::filter_values::FilterValues;
+pub(crate) use jobs::by_id::ById;
+pub(in crate::queue) use jobs::by_id::look_up_ids;
 pub(crate) use jobs::search::{Search, SearchLimits};
 pub(crate) use progress::activity::Inflow;
 pub(crate) use progress::activity_plan::ActivityPlan;

@@ -10,11 +10,6 @@ use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 impl LibraryBuilder<'_> {
-    /// Runs a SELECT for each of the `WANTED_IDS`. `of_one` gets SQL for the id.
-    pub(in crate::queue::act) fn for_each_id(&self, of_one: impl Fn(&Self, &str) -> String) -> Statement {
-        Statement::new(&fill!("find/each_id.sql", of_one = of_one(self, "wanted.pgwake_id")))
-    }
-
     pub(in crate::queue::act) fn find_to_change(&self, id: &str) -> String {
         let (shown, table) = (self.shown_job(), self.p.relation());
         let mut in_other_tables = String::new();

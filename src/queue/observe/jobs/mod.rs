@@ -1,5 +1,6 @@
 //! Single jobs, lists of jobs, and the search.
 
+pub(super) mod by_id;
 mod field_names;
 mod hits;
 pub(super) mod inspect;

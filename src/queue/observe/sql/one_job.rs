@@ -8,6 +8,11 @@ use crate::queue::statement::parameters::{DUE_BEFORE, JOB_TYPE, LIMIT, WANTED_ID
 use crate::queue::statement::{Statement, fill};
 
 impl LibraryBuilder<'_> {
+    /// Runs a SELECT for each of the `WANTED_IDS`. `of_one` gets SQL for the id.
+    pub(in crate::queue) fn for_each_id(&self, of_one: impl Fn(&Self, &str) -> String) -> Statement {
+        Statement::new(&fill!("one_job/each_id.sql", of_one = of_one(self, "wanted.pgwake_id")))
+    }
+
     /// Selects one job in full. `id` is SQL for a text. States whose rows are in another table are checked first.
     pub(in crate::queue) fn job_with_id(&self, id: &str, payload: bool) -> String {
         let columns = self.all_columns(payload);
