@@ -1,6 +1,7 @@
 //! A worker sends heartbeats, but doesn't try to claim the jobs that are due.
 
 use super::{Culprit, Facts, Judged, finding};
+use crate::diagnosis::state::workers::records::takes_every_job;
 use crate::model::constants::REPORT_S;
 use crate::model::{BudgetState, WorkerRow};
 
@@ -41,10 +42,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good("none");
     }
     // If nothing is running, a healthy worker for all job types would have claimed the oldest job in its last scan.
-    // In an application's table, pgwake's worker may leave jobs alone on purpose.
-    let takes_all = |w: &WorkerRow| w.types.is_empty() && !facts.sample.ways.is_foreign;
-    let is_idle =
-        |w: &WorkerRow| w.idle_s.is_some_and(|idle| idle > longest) || takes_all(w) && facts.is_idle();
+    let is_idle = |w: &WorkerRow| {
+        w.idle_s.is_some_and(|idle| idle > longest) || takes_every_job(facts, w) && facts.is_idle()
+    };
     let Some(stuck) = workers.iter().find(|w| is_idle(w) && may_claim(w)) else {
         return Judged::good("none");
     };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::workers::signs_of_life::about_refused_claims;
-use crate::model::{BudgetState, Roster, RosterEntry, Trouble, WorkerSessions};
+use crate::model::{BudgetState, Roster, RosterEntry, Trouble, WorkerRow, WorkerSessions};
 use crate::text::{age, ago, counted};
 
 impl<'a> Facts<'a> {
@@ -166,4 +166,9 @@ pub(in crate::diagnosis) fn about_mover(facts: Facts<'_>) -> String {
         None => String::new(),
     };
     format!("{} makes such jobs ready{state}", mover.name)
+}
+
+/// Whether this worker of pgwake's claims whatever is due. In an application's table, it may leave jobs alone on purpose.
+pub(in crate::diagnosis) fn takes_every_job(facts: Facts<'_>, worker: &WorkerRow) -> bool {
+    worker.types.is_empty() && !facts.sample.ways.is_foreign
 }
