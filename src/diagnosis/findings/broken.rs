@@ -26,7 +26,9 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     match facts.failures().first() {
-        Some(worst) if facts.harms().has(Harm::Broken) => failing::blame(facts, worst),
+        Some(worst) if facts.harms().has(Harm::Broken) => {
+            Judged { is_over: failing::are_all_over(facts), ..failing::blame(facts, worst) }
+        }
         Some(worst) if worst.weight == Weight::NearlyBroken => {
             Judged { verdict: Verdict::Near, ..Judged::good("nearly") }
         }

@@ -55,10 +55,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.oldest() > 0.0 {
         judged.detail += &format!(" · {}", facts.waiting());
     }
-    if found.iter().all(|of| are_over(facts, of)) {
+    if are_all_over(facts) {
         return Judged { is_over: true, ..judged };
     }
     super::as_cause_if(is_why_work_has_stopped(facts) || are_late_jobs_failing(facts), judged)
+}
+
+pub(super) fn are_all_over(facts: Facts<'_>) -> bool {
+    facts.failures().iter().all(|of| are_over(facts, of))
 }
 
 /// Whether one of these jobs has succeeded since the last failure, and the next failure is overdue.
