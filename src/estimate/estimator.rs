@@ -238,6 +238,7 @@ impl Estimator {
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
         self.past.note_release(self.runs.last_release());
+        self.past.note_turnover(sample, turnover);
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
         set_rates(sample, take(&mut self.done), self.ends.recorded_rate.as_ref(), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);

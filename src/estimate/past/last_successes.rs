@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::ledger::{BREAK_S, PRUNED_AFTER_S};
 use crate::model::constants::JUST_NOW_S;
 use crate::model::{Attempts, Past, Reading, Sample, SeenRuns, Successes};
 
@@ -18,6 +19,10 @@ pub(super) struct LastSuccesses {
     known: Successes,
     /// The end of the time that begins at `known_since`.
     known_until: Option<DateTime<Utc>>,
+    /// When the ends were last read.
+    read_at: Option<DateTime<Utc>>,
+    /// The history of ends reaches back over a break, but lacks the successes that were pruned up to this time.
+    pruned_until: Option<DateTime<Utc>>,
     /// The runs that wait for that read, by type.
     unconfirmed: BTreeMap<String, SeenRuns>,
     /// When leases may last have been released. Those runs ended without a success.
@@ -34,6 +39,11 @@ fn before(at: DateTime<Utc>, seconds: f64) -> DateTime<Utc> {
 }
 
 impl LastSuccesses {
+    /// In this pass, a job may have left the table unseen.
+    pub(super) fn note_blind_pass(&mut self, at: DateTime<Utc>) {
+        self.known.unwatched = Some(at);
+    }
+
     /// `since`: from when the past has every success.
     pub(super) fn add_past(&mut self, sample: &Sample, past: &Past, since: Option<DateTime<Utc>>) {
         for record in &past.types {
@@ -65,6 +75,9 @@ impl LastSuccesses {
         let activity = &sample.activity;
         let read = activity.attempts.current().zip(activity.attempts.at());
         if let Some((attempts, at)) = read {
+            if self.read_at.replace(at).is_some_and(|last| (at - last).as_seconds_f64() > BREAK_S) {
+                self.pruned_until = Some(before(at, PRUNED_AFTER_S));
+            }
             for of in &attempts.types {
                 self.note(
                     sample,
@@ -74,9 +87,9 @@ impl LastSuccesses {
             }
         }
         if let Some((attempts, at)) = read.filter(|(attempts, _)| attempts.all.last_success_s.is_some()) {
-            // Even a library that prunes its successes keeps them for a minute.
-            let kept_s = oldest_success_s.unwrap_or(0.0).max(60.0 + JUST_NOW_S);
-            self.cover(before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(kept_s)), at);
+            let kept_s = oldest_success_s.unwrap_or(0.0).max(PRUNED_AFTER_S + JUST_NOW_S);
+            let from = before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(kept_s));
+            self.cover(self.pruned_until.map_or(from, |pruned| pruned.max(from)), at);
         } else if activity.attempts.missed().is_some() {
             self.unconfirmed.clear();
         } else {

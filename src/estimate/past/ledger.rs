@@ -27,7 +27,9 @@ const KEPT_BY_JOB: usize = 1_500;
 /// Two reads give the same end times that differ by less.
 const SAME_TIME_S: f64 = 1e-4;
 /// During a longer break between two reads, jobs may have succeeded and been pruned.
-const BREAK_S: f64 = 150.0;
+pub(super) const BREAK_S: f64 = 150.0;
+/// Even a library that prunes its successes keeps them for this long.
+pub(super) const PRUNED_AFTER_S: f64 = 60.0;
 
 #[derive(Clone, Default)]
 struct OfType {
@@ -51,6 +53,8 @@ pub(super) struct Ledger {
     keeps_all_types: bool,
     lacks_deaths: bool,
     oldest_success: Option<f64>,
+    /// The table keeps its successes for at least this long.
+    kept_s: f64,
     read_at: f64,
     /// Later ends are kept by job.
     settled_until: f64,
@@ -92,6 +96,7 @@ impl Ledger {
             }
             self.lacks_deaths |= part.lacks_deaths;
             self.note_success(part.oldest_success);
+            self.kept_s = self.kept_s.max(part.oldest_success.map_or(0.0, |at| epoch_s(self.until) - at));
             for of in part.sums {
                 let Some(known) = self.entry(&of.key, &of.job_type, of.named_queue.as_ref()) else {
                     continue;
@@ -159,6 +164,12 @@ impl Ledger {
         {
             self.missed_from.get_or_insert(self.read_at);
             self.missed_until = oldest;
+        }
+        // The oldest end may be a failure, which stays when the successes around it are pruned.
+        let pruned_until = read.now - self.kept_s.max(PRUNED_AFTER_S);
+        if is_after_break && pruned_until > self.read_at {
+            self.missed_from.get_or_insert(self.read_at);
+            self.missed_until = self.missed_until.max(pruned_until);
         }
         let read_before = self.read_at;
         self.read_at = self.read_at.max(read.now);

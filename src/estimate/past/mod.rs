@@ -30,7 +30,7 @@ use self::last_successes::LastSuccesses;
 use self::ledger::Ledger;
 use self::schedules::Schedules;
 use crate::model::constants::{DEATHS_IN_A_ROW, LAST_JOBS, LOSS_SHARE};
-use crate::model::{Limited, Past, Reach, Reading, Sample, Tally, Trouble};
+use crate::model::{Limited, Past, Reach, Reading, Sample, Tally, Trouble, Turnover};
 use crate::queue::{Ends, PastPart, StoredSchedule};
 
 /// What one pass has read of the finished jobs.
@@ -98,6 +98,15 @@ impl Remembered {
 
     pub(super) fn note_release(&mut self, at: Option<DateTime<Utc>>) {
         self.successes.released_at = at;
+    }
+
+    /// `turnover` is what the counts of this pass say about the jobs that left.
+    pub(super) fn note_turnover(&mut self, sample: &Sample, turnover: Option<Turnover>) {
+        // A new row that the server hasn't counted yet hides one that left.
+        let is_uncounted = turnover.is_none_or(|it| it.seconds <= 0.0) || sample.ways.arrivals_lag;
+        if is_uncounted || sample.activity.attempts.missed().is_some() {
+            self.successes.note_blind_pass(sample.taken_at);
+        }
     }
 
     pub(super) fn add_schedules(

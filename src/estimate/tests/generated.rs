@@ -121,6 +121,10 @@ impl Day {
                 let first_jobs = other.reads_since(&[Read::FirstJobs], now);
                 knows_since = knows_since.max(first_jobs.min(other.reads_since(&[Read::Leases], now)));
             }
+            if self.last_start_like_work(fault).is_some() && self.model.traffic.rare_extra_s == LONG_RUN_S {
+                // Only the counts show that a long run has ended without a success.
+                knows_since = knows_since.max(other.reads_since(&[Read::FailedCount], now));
+            }
             if now > knows_since + PAGES_WITHIN_S && !other.watcher.pages() {
                 return Err(other.describe(&format!("at {now} s, no page")));
             }
@@ -211,16 +215,17 @@ impl Day {
                 };
                 let waits = world.ready().iter().filter(|_| due.is_some()).map(unexcused_since).min();
                 let owed = waits.into_iter().chain(stuck).min()?;
-                // Where successes are deleted or undated, a worker that takes a new job looks the same whether it then crashes or not.
-                let may_have_worked = match fault {
-                    Workers::Crash if !world.setting.keeps_done || world.setting.lacks_end_times => {
-                        world.last_first_start
-                    }
-                    _ => None,
-                };
+                let may_have_worked = self.last_start_like_work(fault);
                 Some(owed.max(world.last_success.max(may_have_worked).unwrap_or(0)))
             }
         }
+    }
+
+    /// Where successes are deleted, undated or unread, a worker that takes a new job looks the same whether it then crashes or not.
+    fn last_start_like_work(&self, fault: Workers) -> Option<i64> {
+        let Setting { keeps_done, lacks_end_times, is_estimated, .. } = self.model.setting;
+        let is_unseen = !keeps_done || lacks_end_times || is_estimated;
+        self.model.last_first_start.filter(|_| fault == Workers::Crash && is_unseen)
     }
 
     /// When the 20th job failed for good because of the fault.
@@ -236,6 +241,11 @@ impl Day {
             // The other type may pause or go unseen for minutes, and up to ten jobs may turn out to be leftovers.
             Workers::Skip(_) => {
                 last.is_some_and(|last| last.name == "nothing-starts") || self.model.ready().len() <= 10
+            }
+            // A long run from before the fault has just ended, so work hasn't stopped.
+            Workers::Gone | Workers::Crash if self.model.traffic.rare_extra_s == LONG_RUN_S => {
+                let last_work = self.model.last_success.max(self.last_start_like_work(fault));
+                last_work.is_some_and(|at| self.model.now - at <= MINUTE)
             }
             _ => false,
         }
@@ -389,6 +399,20 @@ fn a_run_whose_job_waits_again_is_no_success() {
     let mut day = Day::draw(1988);
     assert_eq!(day.play(), Ok(()));
     assert!(day.fault == Some(Workers::Crash));
+}
+
+/// Successes go unseen: they are pruned while the ends can't be read, or they leave while the counts can't be compared.
+#[test]
+fn no_success_is_exported_after_later_ones_may_have_been_missed() {
+    for seed in [62, 116, 946] {
+        assert_eq!(Day::draw(seed).play(), Ok(()), "seed {seed}");
+    }
+}
+
+/// On this day, one worker fails every job, with a pause of almost two minutes.
+#[test]
+fn a_pause_in_the_failures_changes_no_title() {
+    assert_eq!(Day::draw(556).play(), Ok(()));
 }
 
 /// On the first day, the counts return after a failure. On the second, a drain reports while they rest. On the third, the server

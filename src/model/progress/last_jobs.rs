@@ -97,6 +97,9 @@ pub struct Successes {
     pub by_type: BTreeMap<String, DateTime<Utc>>,
     /// When a job of an unknown type last seemed to succeed. That's only a hint.
     pub untyped: Option<DateTime<Utc>>,
+    /// The last time at which a job may have left the table unseen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unwatched: Option<DateTime<Utc>>,
     /// Since when no success can have been missed.
     pub known_since: Option<DateTime<Utc>>,
     /// The types whose time is only that at which the job became due. It proves a later success, and isn't shown.

@@ -285,8 +285,9 @@ impl Sample {
         let has_last_runs = attempts.is_some_and(|all| all.only_last_runs);
         let is_recorded = attempts.is_some_and(|all| all.has_successes);
         successes.dated().filter(move |(_, at)| {
-            // A job that was only seen to go may have been of any type.
-            let may_be_untyped = !is_recorded && successes.untyped > Some(**at + CLOSE_ENOUGH);
+            // A job that was only seen to go, or that left unseen, may have been of any type.
+            let last_of_any_type = successes.untyped.max(successes.unwatched);
+            let may_be_untyped = !is_recorded && last_of_any_type > Some(**at + CLOSE_ENOUGH);
             let is_covered = successes.known_since.is_some_and(|since| since <= **at + CLOSE_ENOUGH);
             self.taken_at - **at <= CLOSE_ENOUGH || has_last_runs || is_covered && !may_be_untyped
         })
