@@ -3,6 +3,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 permissions:
   contents: read
 jobs:
@@ -18,6 +19,7 @@ jobs:
       - run: rustup update stable
       - run: .ci/run ${{ matrix.part }}
   packages:
+    if: github.workflow == 'CI'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -25,6 +27,8 @@ jobs:
       - run: rustup update stable && ./setup --ci
       - run: .ci/package --debug && .ci/try-packages
   macos:
+    # A release builds and tries each platform itself, and leaves out one that fails.
+    if: github.workflow == 'CI'
     runs-on: macos-latest
     timeout-minutes: 30
     steps:

@@ -7,7 +7,28 @@ on:
 permissions:
   contents: read
 jobs:
+  manifest:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+      - name: Check that Cargo.toml names this repository, and the tag's version
+        run: |
+          need() {
+            grep -Fxq "$1" Cargo.toml && return
+            echo "::error file=Cargo.toml::Cargo.toml lacks the line $1 under [package]. $2"
+            exit 1
+          }
+          need "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\"" "Add it, because cargo binstall finds the tarballs through it."
+          if [ "$GITHUB_EVENT_NAME" = push ]; then
+            need "version = \"${GITHUB_REF_NAME#v}\"" "Correct the version or the tag."
+          fi
+
+  tests:
+    needs: manifest
+    uses: ./.github/workflows/ci.yml
+
   packages:
+    needs: manifest
     strategy:
       fail-fast: false
       matrix:
@@ -44,22 +65,20 @@ jobs:
           if-no-files-found: error
 
   release:
-    # A platform that has failed is left out. Running its job again adds it.
-    if: ${{ !cancelled() && github.event_name == 'push' }}
-    needs: packages
+    # A platform that has failed is left out.
+    if: ${{ !cancelled() && github.event_name == 'push' && needs.tests.result == 'success' }}
+    needs: [tests, packages]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+    env:
+      GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v6
-      - name: Check that Cargo.toml names this version, and this repository for cargo binstall
-        run: |
-          grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-          grep -Fx "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\"" Cargo.toml
       - uses: actions/download-artifact@v7
         with:
           path: target/package
-      - name: Attach the files and their checksums to the release
+      - name: Attach the files and their checksums to a draft
         run: |
           mkdir files
           # Each machine has made the package pgwake for npm, so one of them is enough. Without any package, this step fails.
@@ -68,13 +87,13 @@ jobs:
             # A program that people may have downloaded stays as it is.
             [ "$assets" = 0 ] || gh release download "$GITHUB_REF_NAME" --dir files --clobber
           else
-            gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md
+            gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file CHANGELOG.md
           fi
           packaging/npm/name-systems files
           (cd files && sha256sum -- pgwake* >SHA256SUMS)
           gh release upload "$GITHUB_REF_NAME" --clobber files/*
-        env:
-          GH_TOKEN: ${{ github.token }}
+      - name: Publish the release, which may make it immutable
+        run: gh release edit "$GITHUB_REF_NAME" --draft=false
 
   publish:
     if: ${{ !cancelled() && needs.release.result == 'success' }}
