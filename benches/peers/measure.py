@@ -72,7 +72,7 @@ class Bench:
         node = self.cache / "node"
         runtime = os.environ["PEERS_NODE"]
         return {
-            "graphile_worker (crate)": [str(self.cache / "cargo/release/drain-graphile-worker")],
+            "graphile_worker (crate)": [str(self.cache / "cargo/release/examples/drain-graphile-worker")],
             "graphile-worker (npm)": [runtime, str(node / "graphile-worker.mjs")],
             "pg-boss": [runtime, str(node / "pg-boss.mjs")],
             "pgqueuer": [sys.executable, str(HERE / "python/drain.py")],

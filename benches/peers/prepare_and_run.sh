@@ -52,7 +52,7 @@ cache=$(cd "$cache" && pwd)
 
 echo "installing the peers below $cache" >&2
 if [[ ${words[*]-} != *--wake-ups* ]]; then
-    cargo build --release --quiet --locked --manifest-path "$here/graphile_worker/Cargo.toml" --target-dir "$cache/cargo"
+    cargo build --release --quiet --locked --examples --manifest-path "$here/graphile_worker/Cargo.toml" --target-dir "$cache/cargo"
     need go "River is built with it"
     mkdir -p "$cache/river"
     cp "$here/river/go.mod" "$here/river/main.go" "$cache/river/"

@@ -246,7 +246,7 @@ class Rust(Compiled):
     manifest_name = "Cargo.toml"
 
     def command(self, script: str = "driver") -> Command:
-        return [str(self.homes / "cargo/debug" / f"peer-{self.name}")]
+        return [str(self.homes / "cargo/debug/examples" / f"peer-{self.name}")]
 
     def missing(self) -> str | None:
         return None if shutil.which("cargo") else "it needs cargo"
@@ -256,7 +256,7 @@ class Rust(Compiled):
 
     def build(self) -> None:
         settings = [f"CARGO_TARGET_DIR={self.homes / 'cargo'}", "CARGO_PROFILE_DEV_DEBUG=0"]
-        run_step(self.home, "env", *settings, "cargo", "build", "--quiet")
+        run_step(self.home, "env", *settings, "cargo", "build", "--quiet", "--examples")
 
     def list_packages(self) -> str:
         return run_step(self.home, "cargo", "tree", "--depth=1")
