@@ -72,7 +72,7 @@ pub fn libraries() -> String {
          |---|---|---|---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
          * **Tested with**: a version means that the tests run the library's own client and workers. \"Once\" was a single trial. \
-         Oban is tested only in its Python port.\n\
+         The tests run Oban in its Python port, and Elixir was tried once.\n\
          * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
          library's own operation, if it has one. \"From its source\" means that it was only compared with the library's code. \
          After a \"no\", pgwake says why if you try.\n\
