@@ -208,7 +208,9 @@ static LEAVES_BLOCKED: LazyLock<ActionSql> = LazyLock::new(|| {
 
 /// Stands for a table without an `attempt_limit`.
 static LEAVES_WAITING: LazyLock<ActionSql> = LazyLock::new(|| ActionSql {
-    refuse: Some("only a failed job can be retried".to_owned()),
+    refuse: Some(
+        "only a failed job can be retried; use `pgwake job ID` to see why this one waits".to_owned(),
+    ),
     ..ActionSql::default()
 });
 
