@@ -245,7 +245,9 @@ impl Day {
             // A long run from before the fault has just ended, so work hasn't stopped.
             Workers::Gone | Workers::Crash if self.model.traffic.rare_extra_s == LONG_RUN_S => {
                 let last_work = self.model.last_success.max(self.last_start_like_work(fault));
-                last_work.is_some_and(|at| self.model.now - at <= MINUTE)
+                // Or the one very late job runs again, before it crashes its worker.
+                let is_none_due = fault == Workers::Crash && self.model.oldest_s() <= BY_HAND_S;
+                is_none_due || last_work.is_some_and(|at| self.model.now - at <= MINUTE)
             }
             _ => false,
         }

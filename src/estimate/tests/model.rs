@@ -83,6 +83,7 @@ impl Watcher {
         followed.inflow = Some(inflow);
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
+        followed.ways.arrivals_lag = world.setting.counts_inserts;
         if world.named_queues != [None] {
             followed.ways.workers_serve = Served::Queue;
         }
