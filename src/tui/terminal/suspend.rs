@@ -1,5 +1,7 @@
 //! Ctrl-Z: suspending the program and resuming it.
 
+use std::io::IsTerminal;
+
 use rustix::process::{Signal, getpgrp, getpid, getsid, kill_current_process_group, kill_process};
 
 /// Checks that a shell can resume this process after it was suspended.
@@ -19,9 +21,12 @@ pub fn stop() -> std::io::Result<()> {
     Ok(())
 }
 
-/// Whether this process ignores `signal`. Always false on systems other than Linux, which don't report it.
+/// Whether this process ignores `signal`. Only Linux reports that. Elsewhere, a hangup counts as ignored unless the output is a
+/// terminal, because `nohup` always sends the output somewhere else.
 pub fn is_ignored(signal: i32) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let Ok(status) = std::fs::read_to_string("/proc/self/status") else {
+        return signal == Signal::HUP.as_raw() && !std::io::stdout().is_terminal();
+    };
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     mask.and_then(|m| u64::from_str_radix(m.trim(), 16).ok()).is_some_and(|m| m >> (signal - 1) & 1 == 1)
 }
