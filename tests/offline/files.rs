@@ -18,6 +18,12 @@ fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
+/// Whether to skip a test that needs root. `.ci/run` sets the variable, so that none passes there without running.
+fn lacks_root() -> bool {
+    assert!(is_root() || std::env::var_os("PGWAKE_NEEDS_ROOT").is_none(), "this test must run as root");
+    !is_root()
+}
+
 fn set_mode(path: &Path, mode: u32) {
     fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
 }
@@ -99,7 +105,7 @@ fn add_programs(folder: &TempDir, programs: &[(&str, &str)]) {
 
 #[test]
 fn a_server_started_by_root_follows_no_symlink_of_its_user() {
-    if !is_root() {
+    if lacks_root() {
         return;
     }
     let every = ["password", "log", "data/postgresql.conf", "data/server.key", "data/new"];
@@ -121,7 +127,7 @@ fn a_server_started_by_root_follows_no_symlink_of_its_user() {
 
 #[test]
 fn root_refuses_to_copy_a_cluster_that_is_a_symlink() {
-    if !is_root() {
+    if lacks_root() {
         return;
     }
     let treasure = Treasure::new();
@@ -139,7 +145,7 @@ fn root_refuses_to_copy_a_cluster_that_is_a_symlink() {
 /// could replace a subfolder with a symlink while root is still changing it.
 #[test]
 fn a_server_started_by_root_wins_every_race_against_its_user() {
-    if !is_root() {
+    if lacks_root() {
         return;
     }
     let treasure = Treasure::new();
@@ -233,7 +239,7 @@ fn written_files_are_private_whatever_the_umask() {
 
 #[test]
 fn root_writes_no_log_where_another_user_may_write() {
-    if !is_root() {
+    if lacks_root() {
         return;
     }
     let treasure = Treasure::new();
@@ -252,7 +258,7 @@ fn root_writes_no_log_where_another_user_may_write() {
 
 #[test]
 fn root_writes_no_file_through_a_link_of_another_user() {
-    if !is_root() {
+    if lacks_root() {
         return;
     }
     let treasure = Treasure::new();
@@ -355,7 +361,7 @@ fn a_command_is_refused_if_others_can_redirect_the_path_to_its_file() {
 
 #[test]
 fn a_file_with_a_command_must_belong_to_the_user_or_to_root() {
-    if !is_root() {
+    if lacks_root() {
         return;
     }
     let folder = open_folder(0o755);
