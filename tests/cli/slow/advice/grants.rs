@@ -73,7 +73,14 @@ async fn two_lists_of_grants_suffice_for_a_guessed_table() {
     let second = follow_doctor(&table).await;
     assert!(second.lines().all(|line| line.starts_with("pass: ")), "{name}: {second}");
 
-    for (ran, as_admin) in act(&table).iter().zip(act(&for_admin)) {
+    let before = figures(&table);
+    let ran = act(&table);
+    // Only the pause and its end may be refused, because a table of one's own may have no way to pause.
+    for changed in &ran[2..] {
+        assert_eq!(changed.code, 0, "{name}: {changed:?}");
+    }
+    assert_ne!(figures(&table), before, "{name}");
+    for (ran, as_admin) in ran.iter().zip(act(&for_admin)) {
         assert_eq!(ran.code, as_admin.code, "{name}: {ran:?}");
         assert!(ran.code != 2 || table.types.is_empty(), "{name}: wrong usage: {ran:?}");
         assert!(!ran.err.contains("permission denied"), "{name}: {ran:?}");
