@@ -8,7 +8,7 @@ use super::Keymap;
 use super::keys::{self, Action, KEYS, Key};
 use super::limits;
 use super::reader::{ConfigError, Entry, Mistake, Section};
-use super::settings::{HandlerKind, Settings};
+use super::settings::{HandlerKind, Sampling, Settings};
 use super::settings_table::{SECTIONS, SETTINGS};
 use super::target::Target;
 use super::validate::words;
@@ -78,6 +78,7 @@ impl Settings {
                 // Naming it has an effect, even with its default value.
                 let is_left_out = match setting.key {
                     "broken_for" => !self.thresholds.has_own_broken_for(),
+                    "cap" => self.sampling.cap == Sampling::default().cap,
                     "concurrency" => {
                         !self.handling.is_concurrency_set && self.worker.concurrency == usual.concurrency
                     }
