@@ -1,7 +1,39 @@
 //! pgwake: a terminal dashboard for job queues kept in PostgreSQL tables.
 //!
 //! A Rust service can embed pgwake's worker: implement [`worker::Handler`], and pass it to [`worker::run()`].
-//! `examples/embed.rs` is a whole program. The other modules hold the types that the worker takes and reports.
+//! The other modules hold the types that the worker takes and reports.
+//!
+//! ```no_run
+//! use std::sync::Arc;
+//!
+//! use pgwake::postgres::{Conninfo, Options};
+//! use pgwake::queue::{Job, profile::Profile};
+//! use pgwake::worker::{self, Handler, HandlerError, Setup, Stop};
+//!
+//! struct Mailer;
+//!
+//! impl Handler for Mailer {
+//!     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
+//!         println!("sending {}", job.payload);
+//!         Ok(())
+//!     }
+//! }
+//!
+//! # async fn drain() -> Result<(), Box<dyn std::error::Error>> {
+//! let setup = Setup {
+//!     name: worker::unique_name(),
+//!     conninfo: Conninfo::resolve(&Options::default(), &|name| std::env::var(name).ok())?,
+//!     profiles: vec![Profile::find("jobs")?],
+//!     settings: Default::default(),
+//!     until_empty: true,
+//! };
+//! let (_stop, stopped) = Stop::new();
+//! worker::run(setup, Mailer, None, Arc::new(|_: pgwake::model::Event| {}), stopped).await?;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! `examples/embed.rs` is a whole service, which also stops in order.
 
 #![deny(clippy::print_stderr)]
 

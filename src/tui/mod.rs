@@ -1,4 +1,10 @@
-//! The dashboard: `state` holds what it knows, the other modules draw it and handle the terminal.
+//! The dashboard.
+//!
+//! * `state` holds all that the dashboard knows, in an [`App`]. Only `update` changes it, for a key, an event or a tick. It does no
+//!   I/O: it returns intents, and their results come back as events.
+//! * [`draw`] only reads the `App`. It draws the top lines and the verdict, then the open one of the `screens`, then any dialog.
+//! * A screen divides its area, and fills the parts with `widgets`: graphs, lists and details. Dialogs are widgets, too.
+//! * `terminal` reads the keys, and restores the terminal at the end.
 
 mod click_areas;
 mod frame;
