@@ -138,7 +138,7 @@ pub(super) fn to_ascii(buf: &mut Buffer) {
 
 fn ascii_for(symbol: &str) -> &'static str {
     match symbol {
-        "─" | "—" => "-",
+        "─" | "—" | "–" => "-",
         "━" => "=",
         "│" | "┃" | "╻" => "|",
         "╭" | "╮" | "╰" | "╯" | "└" | "┐" | "├" | "┤" => "+",

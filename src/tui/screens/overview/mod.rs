@@ -32,15 +32,15 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     };
     let budget = Budget::of(area.height, wants);
     let [frame, below] = Layout::vertical([Fill(1), Length(budget.evidence + budget.events)]).areas(area);
-    let mut heights =
-        Heights::new(ui, frame.height.saturating_sub(figures::SMALLEST + budget.holders + budget.types));
+    let spare = frame.height.saturating_sub(figures::SMALLEST + budget.holders + budget.types);
+    let lead = figures::leading_tile(ui);
     // The graph of a stuck lease is that of its holder.
     let sick_holders = wants.holders.sick.min(budget.holders.saturating_sub(1));
     let mut more_for_sick = 0;
-    if heights.lead == Tile::Leases && sick_holders > 0 {
-        more_for_sick = (heights.more_for_lead / sick_holders).min(MOST_FOR_HOLDER);
-        heights.more_for_lead -= more_for_sick * sick_holders;
+    if lead == Some(Tile::Leases) && sick_holders > 0 {
+        more_for_sick = (spare / 2 / sick_holders).min(MOST_FOR_HOLDER);
     }
+    let heights = Heights::new(lead, spare - more_for_sick * sick_holders);
     let holders = budget.holders + more_for_sick * sick_holders;
     if let Some(picture) = figures::draw(ui, buf, frame, heights) {
         let part = |skip: u16, height: u16| {

@@ -35,6 +35,11 @@ fn per_second(top: f64) -> String {
     format!("{}/s", count(top as u64))
 }
 
+pub(super) fn knows_claim_success(ui: Ui<'_>) -> bool {
+    let Some(sample) = ui.app.sample() else { return false };
+    sample.vitals.claim_success.value().or(sample.clients.claim_success.value()).is_some()
+}
+
 /// Draws the graph of a figure. Notes the columns that come from the table's past. Returns the top of its scale.
 pub(super) fn draw(
     ui: Ui<'_>,
@@ -45,9 +50,6 @@ pub(super) fn draw(
     is_rebuilt: &mut [bool],
 ) -> Option<String> {
     let jobs = |top: f64| count(top as u64);
-    let knows_success = ui.app.sample().is_some_and(|sample| {
-        sample.vitals.claim_success.value().or(sample.clients.claim_success.value()).is_some()
-    });
     let graph = match tile {
         Tile::Done => return draw_done(ui, buf, area, axis, is_rebuilt),
         Tile::Queue => {
@@ -62,7 +64,7 @@ pub(super) fn draw(
         Tile::Leases => {
             Graph { curve: Curve::Held, least_top: FEW_HELD, label: jobs, mark: |it| it.leases }
         }
-        Tile::Claims if knows_success => Graph {
+        Tile::Claims if knows_claim_success(ui) => Graph {
             curve: Curve::ClaimSuccess,
             least_top: 1.0,
             label: |_| "100%".to_owned(),
@@ -101,6 +103,7 @@ pub(super) fn draw(
         bars.push(column.value.map(|value| Bar { share: value / top, failed: 0.0, style }));
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
+    shade(ui, buf, area);
     values.iter().any(Option::is_some).then(|| (graph.label)(top))
 }
 
@@ -157,7 +160,25 @@ fn draw_done(
         }));
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
+    shade(ui, buf, area);
     (totals.iter().any(Option::is_some) && !are_rare).then(|| per_second(top))
+}
+
+/// Makes a tall graph dim at its foot and bright at its top. Failures and the line of zero keep their colours.
+fn shade(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    const AT_FOOT: f64 = 0.55;
+    let area = area.intersection(buf.area);
+    let kept = [Role::Failed, Role::Border].map(|role| ui.style(role).fg);
+    // The top line keeps its colour.
+    for (line, y) in (area.top() + 1..area.bottom()).rev().enumerate() {
+        let strength = AT_FOOT + (1.0 - AT_FOOT) * line as f64 / f64::from(area.height - 1);
+        for x in area.left()..area.right() {
+            let cell = &mut buf[(x, y)];
+            if !kept.contains(&Some(cell.fg)) {
+                cell.fg = ui.theme.faded(cell.fg, strength);
+            }
+        }
+    }
 }
 
 pub(super) fn dim(ui: Ui<'_>, role: Role) -> Style {

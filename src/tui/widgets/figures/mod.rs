@@ -17,7 +17,7 @@ use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen, Tile};
 use crate::tui::{Role, Ui, paint};
 pub(in crate::tui) use axis::Axis;
-pub(in crate::tui) use heights::Heights;
+pub(in crate::tui) use heights::{Heights, leading_tile};
 use texts::Texts;
 pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
 
@@ -61,7 +61,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
         draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
         let top = graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
         if let Some(top) = top.filter(|_| height > 1) {
-            let caption = pad_left(&format!("top {top}"), usize::from(NAME + FIGURE));
+            let caption = caption(ui, tile, &top, line.width);
             paint::draw_text(buf, line.x, y + 1, line.width, &caption, ui.style(Role::Dim));
         }
         if ui.app.shows(Screen::Overview) {
@@ -79,6 +79,17 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
     time_axis::draw(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..plot }, axis.span, &is_rebuilt);
     let below = |part: Rect| Rect { y, height: lines_below, ..part };
     Some(Picture { texts: below(text), graphs: below(plot), axis })
+}
+
+/// The line below a figure: the range of its graph, or what the share of the claims counts.
+fn caption(ui: Ui<'_>, tile: Tile, top: &str, cells: u16) -> String {
+    const OF_CLAIMS: &str = "while jobs were waiting";
+    if tile == Tile::Claims && graphs::knows_claim_success(ui) {
+        let below_note = usize::from(NAME + FIGURE + GAP) + width(OF_CLAIMS);
+        let end = if below_note <= cells.into() { below_note } else { usize::from(NAME + FIGURE) };
+        return pad_left(OF_CLAIMS, end);
+    }
+    pad_left(&format!("0 – {top}"), usize::from(NAME + FIGURE))
 }
 
 fn draw_texts(ui: Ui<'_>, buf: &mut Buffer, line: Rect, name: &str, texts: &Texts) {
