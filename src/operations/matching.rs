@@ -126,7 +126,26 @@ async fn nearest_type(
     let wanted = only.job_type.as_ref().map(|_| &only.type_title)?;
     let found = queue.by_type(session, *action.states().first()?, MAX_JOBS).await.ok()?;
     let names = found.types.iter().map(|of_type| of_type.job_type.as_str());
-    names.clone().all(|name| name != wanted).then(|| did_you_mean(wanted, names))
+    if names.clone().any(|name| name == wanted) {
+        return None;
+    }
+    let full_names =
+        Vec::from_iter(names.clone().filter(|name| is_short_for(wanted, name)).take(NAMED).map(clean));
+    if full_names.is_empty() {
+        return Some(did_you_mean(wanted, names));
+    }
+    Some(format!("; give the type's full name: {}", full_names.join(" or ")))
+}
+
+/// Whether the screen may show `name` as `short`: without its module, its named queue, or both.
+fn is_short_for(short: &str, name: &str) -> bool {
+    let is_end_of = |end: &str, whole: &str| {
+        whole.strip_suffix(end).is_some_and(|path| path.ends_with(['/', '.', ':', '\\']))
+    };
+    match (short.split_once('/'), name.split_once('/')) {
+        (Some((queue, end)), Some((own_queue, kind))) if queue == own_queue => is_end_of(end, kind),
+        _ => is_end_of(short, name),
+    }
 }
 
 fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
@@ -167,4 +186,20 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
         text += &format!(", {range}");
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_short_for;
+
+    #[test]
+    fn a_short_name_is_made_of_whole_parts() {
+        let name = "mailers/Shop.Workers.SendReceipt";
+        for short in ["SendReceipt", "mailers/SendReceipt", "Shop.Workers.SendReceipt"] {
+            assert!(is_short_for(short, name), "{short}");
+        }
+        for other in ["Receipt", "default/SendReceipt", "mailers", ""] {
+            assert!(!is_short_for(other, name), "{other}");
+        }
+    }
 }

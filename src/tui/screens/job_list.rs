@@ -250,7 +250,7 @@ fn row(ui: Ui<'_>, job: &JobRow, w: Widths<'_, JobColumn>) -> Vec<Vec<Piece>> {
             cells,
             grid::marked_role(ui, ui.app.job_mark(job), Role::Text),
         ),
-        JobColumn::Type => grid::text_cell(ui, ui.app.short_type(&job.job_type, None), cells, Role::Text),
+        JobColumn::Type => grid::text_cell(ui, &ui.app.short_type(&job.job_type, None), cells, Role::Text),
         JobColumn::State => vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
         JobColumn::Due => grid::right_cell(ui, &due, cells, Role::Text),
         JobColumn::Ended => grid::right_cell(ui, &ended, cells, Role::Text),

@@ -195,7 +195,7 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
     w.row(|column, cells| match column {
         TypeColumn::Name => grid::text_cell(
             ui,
-            if kind.is_empty() { "(no type)" } else { kind },
+            if kind.is_empty() { "(no type)" } else { &kind },
             cells,
             grid::marked_role(ui, ui.app.type_mark(&line.job_type), role),
         ),

@@ -175,7 +175,7 @@ fn since_text(ui: Ui<'_>, cause: &Cause) -> String {
 fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn>) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let types = if cause.types == 1 {
-        ui.app.short_type(&cause.job_type, None).to_owned()
+        ui.app.short_type(&cause.job_type, None).into_owned()
     } else {
         counted(cause.types, "type")
     };

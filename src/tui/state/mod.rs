@@ -164,7 +164,7 @@ pub struct App {
     schedules: Vec<crate::diagnosis::Schedule>,
     marks: listing::marks::Marks,
     types: Vec<TypeLine>,
-    type_prefix: String,
+    type_prefix: listing::type_names::SharedPrefix,
     workers: Vec<WorkerLine>,
     sessions: Vec<SessionLine>,
     /// Jobs screen: the list of individual jobs, if open.

@@ -46,7 +46,7 @@ fn rows(ui: Ui<'_>, bar_cells: usize) -> Rows {
         rows.push(vec![
             ui.piece(
                 columns(
-                    if name.is_empty() { "all jobs" } else { ui.app.short_type(name, None) },
+                    &if name.is_empty() { "all jobs".into() } else { ui.app.short_type(name, None) },
                     &millis(wait.p50),
                     &millis(wait.p95),
                 ),

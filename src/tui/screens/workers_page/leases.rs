@@ -109,7 +109,7 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
     w.row(|column, cells| match column {
         LeaseColumn::Job => vec![ui.piece(grid::fit_id(&lease.id, &lease.job_type, cells), role)],
-        LeaseColumn::Type => grid::text_cell(ui, kind, cells, role),
+        LeaseColumn::Type => grid::text_cell(ui, &kind, cells, role),
         LeaseColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
         LeaseColumn::Worker => grid::text_cell(ui, &holder_title(&lease.holder), cells, role),
         LeaseColumn::Expiry => expiry(ui, lease.expires, mark),

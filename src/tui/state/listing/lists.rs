@@ -68,7 +68,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
     match list {
         List::Types => {
             app.types = shown_types(app);
-            app.type_prefix = super::type_names::shared_prefix(&app.types);
+            app.type_prefix = super::type_names::SharedPrefix::of(&app.types);
             app.lists[at].hidden = empty_columns::of_types(app);
             if app.screen == Screen::Overview {
                 let mut table = std::mem::take(&mut app.lists[at]);

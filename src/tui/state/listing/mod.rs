@@ -25,7 +25,7 @@ pub mod table;
 pub(super) mod tiles;
 pub(super) mod tracks;
 mod type_list;
-mod type_names;
+pub(super) mod type_names;
 mod type_rates;
 mod unrecorded;
 pub(super) mod worker_list;
