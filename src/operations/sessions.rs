@@ -25,12 +25,18 @@ pub fn preview_end(operation: Operation) -> Preview {
     let hidden = || "— hidden from this role".to_owned();
     let transaction =
         s.transaction_age.map_or_else(String::new, |a| format!(", transaction open for {}", age(a)));
-    let facts = vec![
+    let mut facts = vec![
         ("role".to_owned(), s.user.clone()),
         ("state".to_owned(), format!("{}{transaction}", s.state.clone().unwrap_or_else(hidden))),
         ("statement".to_owned(), s.query.clone().unwrap_or_else(hidden)),
     ];
-    let (target, warnings) = (session_name(std::slice::from_ref(&**s), s.pid), vec![blocks.clone()]);
+    let target = session_name(std::slice::from_ref(&**s), s.pid);
+    let mut warnings = Vec::new();
+    if blocks.is_empty() {
+        facts.push(("blocks".to_owned(), "no other session".to_owned()));
+    } else {
+        warnings.push(blocks.clone());
+    }
     // Terminating rolls back the session's transaction, so one keypress isn't enough to confirm.
     let typed_confirmation = (*how == Ending::Terminate).then(|| ("the pid".to_owned(), s.pid.to_string()));
     Preview { facts, warnings, typed_confirmation, ..Preview::new(operation, target, effect) }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::page::{Page, without_error};
 use crate::config::keys::Action;
 use crate::diagnosis::views::work::describe_work;
-use crate::diagnosis::{Problem, Remedy, ShownFacts, Stage, StuckJobs};
+use crate::diagnosis::{Level, Problem, Remedy, ShownFacts, Stage, StuckJobs};
 use crate::model::Holder;
 use crate::text::{age, counted};
 use crate::tui::Role;
@@ -145,7 +145,8 @@ pub(super) fn work(page: &mut Page<'_>) {
         return;
     }
     let Some(assessment) = page.ui.app.assessment(page.ui.now) else { return };
-    page.heading("What decides the level");
+    let is_critical = page.ui.app.diagnosis(page.ui.now).level == Level::Critical;
+    page.heading(if is_critical { "Why it's critical" } else { "What would make it critical" });
     for line in describe_work(&assessment) {
         page.text(&line, Role::Text);
     }

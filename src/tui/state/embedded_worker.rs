@@ -215,7 +215,16 @@ fn drain_of(app: &App, queues: Vec<String>) -> Option<Dialog> {
 
 /// For pgwake's own tables.
 fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
-    let mut lines = vec![format!("It claims and runs jobs of: {}.", queues.join(", "))];
+    let whose = match queues.as_slice() {
+        [only] => format!("the queue {only}"),
+        all => format!("the queues {}", all.join(", ")),
+    };
+    let how = match handler {
+        "simulate" => ", with made-up work",
+        "noop" => ", and marks them as done without any work",
+        _ => "",
+    };
+    let mut lines = vec![format!("It runs the jobs of {whose}{how}.")];
     if !app.setup.worker_queues.is_empty() {
         lines.push(format!("That's set by {HOW_TO_CHOOSE}."));
     } else if app.world.queues.len() > 1 {
@@ -226,7 +235,7 @@ fn question(app: &App, handler: &str, queues: Vec<String>) -> Dialog {
         lines.push("This is real work: exit status 0 marks the job as done.".to_owned());
     }
     lines.push(WorkReview::OF_OWN_QUEUE.to_owned());
-    lines.push(format!("Handler: {handler}. Press w again to stop it."));
+    lines.push("Press w again to stop it.".to_owned());
     let intent = Some(Intent::StartWorker { queues });
     Dialog::Text { title: "Start a worker in this program".to_owned(), lines, intent }
 }

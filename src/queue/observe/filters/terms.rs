@@ -81,7 +81,7 @@ impl Queue {
                     match own {
                         Some((needed, meaning)) => {
                             facts = needed;
-                            format!("the {meaning} {value}, or a field {name} is that")
+                            format!("the {meaning} {value}, or the payload field {name} is {value}")
                         }
                         None if has_column => format!("the column or payload field {name} is {value}"),
                         None => {
@@ -169,7 +169,7 @@ impl Writer<'_> {
             }
             "type" | "jobtype" | "class" | "task" => {
                 self.contains(&builder.kind(), value);
-                Some((&[Fact::Type], "type has"))
+                Some((&[Fact::Type], "type contains"))
             }
             "error" | "err" | "exception" | "cause" => {
                 self.contains(&format!("({})", builder.error()), value);

@@ -72,15 +72,19 @@ fn server_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
     let lock = format_reading(ui, &s.notify_lock, describe_notify_lock);
     let blocks = is_current && s.notify_lock.current().is_some_and(|l| l.waiters > 0);
     let name = if lock.role == Role::Unknown { "NOTIFY commit lock " } else { "" };
-    let mut line =
-        vec![ui.piece(name, Role::Dim), ui.piece(lock.value, if blocks { Role::Warn } else { Role::Dim })];
-    line.extend(lock.note.map(|note| ui.piece(format!(" {note}"), Role::Unknown)));
+    let mut line = Vec::new();
+    if s.notify_lock.current().is_none_or(|it| it.holder.is_some() || it.waiters > 0) {
+        line.push(ui.piece(name, Role::Dim));
+        line.push(ui.piece(lock.value, if blocks { Role::Warn } else { Role::Dim }));
+        line.extend(lock.note.map(|note| ui.piece(format!(" {note}"), Role::Unknown)));
+        line.push(ui.piece(" · ", Role::Dim));
+    }
     let full_in = s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage));
     if let Some(left) = full_in.filter(|_| is_current) {
-        line.push(ui.piece(format!(" · notification queue full in {}", age(left)), Role::Warn));
+        line.push(ui.piece(format!("notification queue full in {} · ", age(left)), Role::Warn));
     }
     let cost = format!(
-        " · sampled every {}, in {}",
+        "sampled every {}, in {}",
         age(s.cost.effective_ms as f64 / 1e3),
         millis(Some(s.cost.pass_ms))
     );
@@ -96,7 +100,7 @@ fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
         let count = ui.piece(format!("{} hidden · ", count(h.sessions)), Role::Warn);
         return Some(vec![count, ui.piece(h.grant(), Role::Accent)]);
     }
-    let name = ui.piece("oldest snapshot ", Role::Dim);
+    let name = ui.piece("holds back VACUUM: ", Role::Dim);
     let backlog = ui.app.backlog()?;
     if let Some(why) = backlog.vacuum_blockers.trouble().filter(|why| **why != Trouble::NotYet) {
         return Some(vec![name, ui.piece(format!("— {why}"), Role::Unknown)]);
@@ -174,7 +178,7 @@ fn worst_reason(line: &SessionLine) -> (String, Option<Level>) {
     } else if has(SessionMark::Blocked) {
         ("waits for a lock", Some(Level::Warn))
     } else if line.is_oldest && s.marks != [SessionMark::HoldsRows] {
-        ("oldest snapshot", Some(Level::Warn))
+        ("holds back VACUUM", Some(Level::Warn))
     } else if has(SessionMark::IdleInTransaction) {
         ("idle in transaction", Some(Level::Warn))
     } else if has(SessionMark::LongTransaction) {
@@ -201,7 +205,7 @@ fn pin_reason(p: &VacuumBlocker, line: &SessionLine) -> (String, Option<Level>) 
             return (format!("prepared, blocks {}", count(line.behind as u64)), Some(Level::Critical));
         }
         VacuumBlockerKind::Prepared => ("prepared, not ended", Some(Level::Warn)),
-        _ if line.is_oldest => ("oldest snapshot", Some(Level::Warn)),
+        _ if line.is_oldest => ("holds back VACUUM", Some(Level::Warn)),
         VacuumBlockerKind::Slot if p.pid.is_none() => ("unused slot", Some(Level::Warn)),
         VacuumBlockerKind::Slot => ("slot", None),
         VacuumBlockerKind::Standby => ("standby", None),

@@ -194,18 +194,12 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
     let locked_by_it =
         locked.and_then(|rows| Some((rows, rows.by.iter().find(|by| by.pid == Some(session.pid))?)));
     let blocks = match (names.is_empty(), line.behind.saturating_sub(names.len())) {
-        (true, _) => locked_by_it.map_or_else(
-            || "No other session is waiting for it.".to_owned(),
-            |(rows, by)| {
-                if by.is_probable {
-                    return "It may have locked due jobs, but their rows don't prove that.".to_owned();
-                }
-                format!(
-                    "It has locked {} of the first {} due jobs, so they can't start.",
-                    by.rows, rows.seen
-                )
-            },
-        ),
+        (true, _) => locked_by_it.map_or_else(String::new, |(rows, by)| {
+            if by.is_probable {
+                return "It may have locked due jobs, but their rows don't prove that.".to_owned();
+            }
+            format!("It has locked {} of the first {} due jobs, so they can't start.", by.rows, rows.seen)
+        }),
         (false, 0) => format!("It blocks {}.", names.join(", ")),
         (false, more) => format!("It blocks {}, and {more} behind them.", names.join(", ")),
     };
