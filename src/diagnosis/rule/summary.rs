@@ -110,6 +110,13 @@ impl Summary {
         self.remedies = self.remedies.iter().copied().filter(|remedy| self.has_target(*remedy)).collect();
     }
 
+    /// The stuck jobs, if a give-up on this row takes them. Otherwise it takes the jobs that wait.
+    pub(crate) fn stuck_to_give_up(&self) -> Option<&StuckJobs> {
+        let is_for_waiting =
+            (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some();
+        self.stuck.as_ref().filter(|_| self.frees_slots || !is_for_waiting)
+    }
+
     fn has_target(&self, remedy: Remedy) -> bool {
         match remedy.key() {
             Action::Terminate => self.idle_session.is_some(),

@@ -126,10 +126,7 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
     {
         return Ok(Which::Job(id));
     }
-    let only = row.and_then(|row| row.summary.jobs_for(action));
-    if let (JobAction::GiveUp, Some(stuck)) = (action, row.and_then(|row| row.summary.stuck.as_ref()))
-        && only.is_none()
-    {
+    if let (JobAction::GiveUp, Some(stuck)) = (action, row.and_then(|row| row.summary.stuck_to_give_up())) {
         if app.frozen.is_some() {
             return Err("these jobs may be running anew by now; return to the present first".to_owned());
         }
@@ -140,6 +137,7 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
             ..JobMatch::default()
         }));
     }
+    let only = row.and_then(|row| row.summary.jobs_for(action));
     only.map(Which::All).ok_or_else(|| format!("the selected problem has no jobs to {}", action.word()))
 }
 
