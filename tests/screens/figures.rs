@@ -79,7 +79,8 @@ fn a_graph_is_bright_only_for_the_time_of_its_alert() {
         });
     }
     let buf = super::view::buffer(&app, &Theme::load("dark").unwrap(), SMALL);
-    let y = rows(&app, SMALL).iter().position(|row| row.contains("│ Oldest ready")).unwrap() as u16;
+    // the lowest line of the graph above
+    let y = rows(&app, SMALL).iter().position(|row| row.contains("│ Leases")).unwrap() as u16 - 1;
     let bars = (45..78).map(|x| &buf[(x, y)]).filter(|cell| cell.symbol() != " ");
     let mut is_dim: Vec<bool> =
         bars.map(|cell| cell.modifier.contains(ratatui::style::Modifier::DIM)).collect();
@@ -180,12 +181,12 @@ fn expired_and_long_leases_count_as_stuck() {
 #[test]
 fn a_click_selects_a_figure_and_a_second_one_opens_it() {
     let mut app = calm();
-    let y = rows(&app, SMALL).iter().position(|row| row.contains("Oldest ready")).unwrap() as u16;
+    let y = rows(&app, SMALL).iter().position(|row| row.contains("Claims")).unwrap() as u16;
     let mut zones = Zones::default();
     let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
     terminal.draw(|frame| zones = draw_zones(frame, &app, end(), &Theme::load("dark").unwrap())).unwrap();
     for shown in ["▶Claims", "A claim is a worker's request"] {
-        update(&mut app, zones.click(55, y + 2).unwrap(), end());
+        update(&mut app, zones.click(55, y).unwrap(), end());
         assert_shows(&app, SMALL, &[shown]);
     }
     keys(&mut app, "4");
