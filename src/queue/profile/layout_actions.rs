@@ -96,7 +96,7 @@ impl<'a> LayoutSql<'a> {
             library.retry_cancelled = Some(retry_cancelled);
         }
         (library.retry, library.give_up, library.run_now) = (retry, self.give_up(), run_now);
-        library.retry_at_limit = self.retry_at_limit();
+        library.retry_at_limit = library.attempt_limit.and_then(|limit| self.retry_at_limit(limit));
         // Giving up clears the lease.
         library.give_up_running = Some(library.give_up.clone());
         library.job.given_up = self.is_given_up();
@@ -230,9 +230,8 @@ impl<'a> LayoutSql<'a> {
         action
     }
 
-    /// `None` unless the profile has an `attempt_limit`.
-    fn retry_at_limit(self) -> Option<ActionSql> {
-        let (made, limit) = (self.number(Role::Attempts)?, self.layout.stated_limit()?);
+    fn retry_at_limit(self, limit: u32) -> Option<ActionSql> {
+        let made = self.number(Role::Attempts)?;
         let mut update = Update::at(self, Transition::Retry);
         update.set(made, (limit - 1).to_string());
         update.make_due();

@@ -69,10 +69,10 @@ impl LibraryBuilder<'_> {
 
     /// What a case asks of a job besides its state, as further conditions.
     pub(super) fn also_in(&self, case: ActionCase) -> String {
-        match self.is_at_limit_in(JobState::Ready) {
-            Some(is_at_limit) if case == ActionCase::RetryAtLimit => format!(" and {is_at_limit}"),
-            _ => String::new(),
+        if case != ActionCase::RetryAtLimit {
+            return String::new();
         }
+        format!(" and {}", self.is_at_limit_in(JobState::Ready).as_deref().unwrap_or("false"))
     }
 
     /// Finds the failed jobs that a person gave up.
