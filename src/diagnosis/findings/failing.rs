@@ -73,7 +73,11 @@ fn are_over(facts: Facts<'_>, of: &Failures<'_>) -> bool {
     };
     let Some(record) = records.all().find(is_theirs) else { return false };
     let quiet_s = OVER_AFTER_S.max(record.failure_gap_s.unwrap_or(0.0) * 3.0);
-    record.last_failure_s.is_some_and(|ago_s| ago_s > quiet_s && record.since_success_s() < ago_s)
+    match record.last_failure_s {
+        Some(ago_s) => ago_s > quiet_s && record.since_success_s() < ago_s,
+        // Only the last hour's deaths warn, and the last jobs have succeeded.
+        None => record.last_success_s.is_some() && record.deaths_in_a_row.is_none_or(|jobs| jobs == 0),
+    }
 }
 
 /// Failures in another named queue don't explain that.
