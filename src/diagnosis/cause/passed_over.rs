@@ -8,6 +8,7 @@
 //! blamed, and not the type whose job happens to be the oldest.
 
 use super::line::Line;
+use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::failures::keeps_failing_in_line;
 use crate::diagnosis::state::jobs::row_locks::is_in_time;
@@ -53,10 +54,19 @@ pub(super) fn does_queue_stand(line: &Line<'_>, passed_over: Option<&PassedOver>
     if are_others_done(facts, waited_s) || others.clone().any(|other| other.has_usual_long_run) {
         return true;
     }
+    if record.running == 0 && others.clone().any(|other| other.running > 0) && !is_any_run_long(facts) {
+        return true;
+    }
     // A quiet queue works if its last job started while these waited, and none waits there now.
     let has_started = |job_type: &str| has_started_within(facts, job_type, waited_s - WAITS_S);
     others.all(|other| other.oldest_due_s <= Some(facts.shortest_patience(None)))
         && types_that_ran(facts).any(|job_type| !line.has_type(job_type) && has_started(job_type))
+}
+
+/// A job that has overrun may hold a slot that its queue shares with others.
+fn is_any_run_long(facts: Facts<'_>) -> bool {
+    let mut judge = LeaseJudge::new(facts);
+    facts.leases().iter().any(|lease| matches!(judge.standing(lease), Standing::Long(_)))
 }
 
 /// Whether the type's oldest job is still there, is no leftover, and isn't taken and failed again and again.

@@ -51,3 +51,21 @@ async fn check_names_a_stuck_job_however_long_its_line_is() {
     let line = own.run(&[&["check", "--timeout", "60s"], &TABLE[..]].concat()).out;
     assert!((21..=23).any(|id| line.contains(&format!("job {id} ("))), "{line}");
 }
+
+#[tokio::test]
+async fn a_long_job_of_another_queue_is_not_blamed_for_the_queue_that_stands() {
+    let table = Table::of("oban").await;
+    table
+        .sql(
+            "truncate oban_jobs;
+             select add_ready(90, 'mail', '3 min');
+             update oban_jobs set queue = 'mailers';
+             insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, attempted_by, inserted_at, scheduled_at, attempted_at)
+             select 'executing', 'reports', 'report', '{}', 1, 1, '{shop@b,1}', t, t, t
+             from (select now() at time zone 'UTC' - interval '4 min') e(t)",
+        )
+        .await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("the queue mailers stands"), "{ran:?}");
+    assert!(!ran.out.contains("nothing finishes"), "{ran:?}");
+}
