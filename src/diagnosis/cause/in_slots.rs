@@ -4,7 +4,8 @@
 //! ones, or if its runs take their usual time and a flood explains the backlog.
 //!
 //! Slow jobs end now and then, and let others through. So a blamed type stays blamed for 30 s in any case. It stays blamed for longer
-//! while a job is late, and the type's slow runs hold a third of the leases. If no job succeeds, one lease is enough.
+//! while a job is late, and the type's slow runs hold a third of the leases. One lease is enough if no job succeeds, or if
+//! the type's runs are still slower than usual and the backlog stays.
 //!
 //! Example: reports have run for a minute in five of six slots, and mails are late. The reports are named, and the mails aren't.
 
@@ -41,8 +42,12 @@ fn stays_blamed(line: &Line<'_>, earlier: &InSlots) -> bool {
         run_s > JUST_NOW_S && !(is_worked_off && run_s > waited_s)
     };
     let own = Vec::from_iter(live.iter().copied().filter(|lease| lease.job_type == earlier.job_type));
+    let is_still_slower =
+        || !is_worked_off && slower::find(line).is_some_and(|it| it.job_type == earlier.job_type);
     !own.is_empty()
-        && (line.record.since_success_s() > ago_s || own.iter().filter(is_slow).count() * 3 >= live.len())
+        && (line.record.since_success_s() > ago_s
+            || own.iter().filter(is_slow).count() * 3 >= live.len()
+            || is_still_slower())
 }
 
 fn find_now(line: &Line<'_>) -> Option<InSlots> {
