@@ -139,7 +139,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     },
     row!("alerts", "resolve_after", "An alert ends when its value has been clearly good for this long.", thresholds.resolve_after_s, seconds, show_seconds),
     row!("sampling", "interval", "Pause between two samples.", sampling.interval, interval, show_time),
-    row!("sampling", "cap", "Count at most this many jobs in a state, and estimate beyond. Not set by default, or if 10000: `budget` then decides.", sampling.cap, count, show),
+    row!("sampling", "cap", "Count at most this many jobs in a state, and estimate beyond. \
+        Not set by default, or if 10000: `budget` then decides.", sampling.cap, count, show),
     row!("sampling", "leases", "List at most this many leases.", sampling.leases, count, show),
     row!("sampling", "probe_timeout", "Cancel a query that takes longer, 10ms to 8s.",
         sampling.probe_timeout, |v| time(v, "10ms", "8s"), show_time),

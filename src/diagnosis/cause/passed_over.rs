@@ -7,6 +7,7 @@
 //! Example: 500 jobs of three types have waited for up to 7 minutes in `payments`, and `mailers` works. The queue `payments` is
 //! blamed, and not the type whose job happens to be the oldest.
 
+use super::answer::{Blame, Cause};
 use super::line::Line;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::state::facts::Facts;
@@ -61,6 +62,17 @@ pub(super) fn does_queue_stand(line: &Line<'_>, passed_over: Option<&PassedOver>
     let has_started = |job_type: &str| has_started_within(facts, job_type, waited_s - WAITS_S);
     others.all(|other| other.oldest_due_s <= Some(facts.shortest_patience(None)))
         && types_that_ran(facts).any(|job_type| !line.has_type(job_type) && has_started(job_type))
+}
+
+/// Whether jobs wait only in named queues that stand, and run only in others.
+pub(in crate::diagnosis) fn do_jobs_only_run_elsewhere(facts: Facts<'_>) -> bool {
+    let served = facts.sample.ways.workers_serve;
+    let stands_empty = |cause: &Cause| {
+        matches!(cause.blame, Blame::Queue { .. })
+            && facts.leases().iter().all(|lease| lease.served_as(served) != cause.named_queue.as_deref())
+    };
+    let causes = facts.causes();
+    !causes.is_empty() && causes.iter().all(stands_empty)
 }
 
 /// A job that has overrun may hold a slot that its queue shares with others.

@@ -1,7 +1,7 @@
 //! Workers hold jobs but finish none, while more jobs wait or they keep taking new ones.
 
 use super::{Clues, Facts, Judged, Since, finding};
-use crate::diagnosis::cause::answer::{Blame, Cause};
+use crate::diagnosis::cause::passed_over::do_jobs_only_run_elsewhere;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows;
 use crate::diagnosis::rule::remedy::Remedy;
@@ -54,7 +54,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     if running == 0 || is_done_seen || is_expected || facts.own_row_locks() > 0 {
         return Judged::good(figure);
     }
-    if pile.is_none() && run_beside_standing_queues(facts) {
+    if pile.is_none() && do_jobs_only_run_elsewhere(facts) {
         return Judged::good(figure);
     }
     if !still.is_proven && leases.iter().all(|lease| lease.since.is_none()) {
@@ -73,16 +73,6 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         facts.waiting()
     ));
     words::with_cause(facts, words::with_job(judged, longest))
-}
-
-/// Whether jobs wait only in named queues that stand, and run only in others.
-fn run_beside_standing_queues(facts: Facts<'_>) -> bool {
-    let (causes, served) = (facts.causes(), facts.sample.ways.workers_serve);
-    let has_no_run = |cause: &Cause| {
-        facts.leases().iter().all(|lease| lease.served_as(served) != cause.named_queue.as_deref())
-    };
-    !causes.is_empty()
-        && causes.iter().all(|cause| matches!(cause.blame, Blame::Queue { .. }) && has_no_run(cause))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
