@@ -8,6 +8,7 @@ use super::leader::Leader;
 use super::onset::{self, Watched};
 use super::ranking::rank;
 use super::verdicts::Verdicts;
+use crate::diagnosis::cause::passed_over::do_jobs_only_run_elsewhere;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Verdict};
 use crate::diagnosis::rule::kind::Story;
@@ -54,7 +55,7 @@ impl Grounds<'_> {
                 alerts.onsets.keep(finding, &judged.culprits, since, self.facts.sample.taken_at);
                 if tells_of_incident(finding, judged) {
                     of_incident.push(since);
-                } else if finding.story() == Story::Flow {
+                } else if finding.story() == Story::Flow && !do_jobs_only_run_elsewhere(self.facts) {
                     of_others.push(since);
                 }
             }
