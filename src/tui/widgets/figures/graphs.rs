@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::{Modifier, Style};
+use ratatui::style::{Color, Modifier, Style};
 
 use super::axis::Axis;
 use super::texts::rare_jobs;
@@ -166,17 +166,23 @@ fn draw_done(
 
 /// Makes a tall graph dim at its foot and bright at its top. Failures and the line of zero keep their colours.
 fn shade(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    const AT_FOOT: f64 = 0.55;
+    const AT_FOOT: f64 = 0.65;
     let area = area.intersection(buf.area);
     let kept = [Role::Failed, Role::Border].map(|role| ui.style(role).fg);
     // The top line keeps its colour.
     for (line, y) in (area.top() + 1..area.bottom()).rev().enumerate() {
         let strength = AT_FOOT + (1.0 - AT_FOOT) * line as f64 / f64::from(area.height - 1);
+        // Neighbours mostly have the same colour, and finding a faded one takes time.
+        let (mut last, mut faded) = (Color::Reset, Color::Reset);
         for x in area.left()..area.right() {
             let cell = &mut buf[(x, y)];
-            if !kept.contains(&Some(cell.fg)) {
-                cell.fg = ui.theme.faded(cell.fg, strength);
+            if kept.contains(&Some(cell.fg)) {
+                continue;
             }
+            if cell.fg != last {
+                (last, faded) = (cell.fg, ui.theme.faded(cell.fg, strength));
+            }
+            cell.fg = faded;
         }
     }
 }
