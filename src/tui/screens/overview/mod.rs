@@ -18,6 +18,8 @@ use sections::Lines;
 
 /// From this many columns, the evidence and the events stand side by side.
 const SIDE_BY_SIDE_FROM: u16 = 120;
+/// From this many lines, the spare ones go round all graphs.
+const ROUNDS_FROM: u16 = 22;
 /// A worker holds a few jobs, so further lines would show nothing.
 const MOST_FOR_HOLDER: u16 = 3;
 
@@ -40,7 +42,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if lead == Some(Tile::Leases) && sick_holders > 0 {
         more_for_sick = (spare / 2 / sick_holders).min(MOST_FOR_HOLDER);
     }
-    let heights = Heights::new(lead, spare - more_for_sick * sick_holders);
+    let spare = spare - more_for_sick * sick_holders;
+    let heights =
+        if area.height < ROUNDS_FROM { Heights::for_lead(lead, spare) } else { Heights::new(lead, spare) };
     let holders = budget.holders + more_for_sick * sick_holders;
     if let Some(picture) = figures::draw(ui, buf, frame, heights) {
         let part = |skip: u16, height: u16| {

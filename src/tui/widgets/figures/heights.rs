@@ -25,6 +25,14 @@ impl Heights {
         Self { lines }
     }
 
+    /// For a low window, in which one tall graph says more than several of two lines. Done keeps a third to compare with.
+    pub(in crate::tui) fn for_lead(lead: Option<Tile>, spare: u16) -> Self {
+        let mut lines = [1; Tile::ALL.len()];
+        lines[Tile::Done as usize] += spare / 3;
+        lines[lead.unwrap_or(Tile::Done) as usize] += spare - spare / 3;
+        Self { lines }
+    }
+
     pub(super) fn of(self, tile: Tile) -> u16 {
         self.lines[tile as usize]
     }
