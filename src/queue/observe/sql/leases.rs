@@ -41,7 +41,8 @@ impl LibraryBuilder<'_> {
         Some(format!(
             "select * from (\n\
              ({selects})\n\
-             ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due, has_successor){merging}",
+             ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, \
+             due, has_successor){merging}",
             selects = selects.join(")\nunion all\n(")
         ))
     }
