@@ -55,7 +55,9 @@ impl Grounds<'_> {
                 alerts.onsets.keep(finding, &judged.culprits, since, self.facts.sample.taken_at);
                 if tells_of_incident(finding, judged) {
                     of_incident.push(since);
-                } else if finding.story() == Story::Flow && !do_jobs_only_run_elsewhere(self.facts) {
+                } else if finding.story() == Story::Flow
+                    && !do_jobs_only_run_elsewhere(self.facts, &self.facts.causes())
+                {
                     of_others.push(since);
                 }
             }

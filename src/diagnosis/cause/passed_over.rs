@@ -65,13 +65,12 @@ pub(super) fn does_queue_stand(line: &Line<'_>, passed_over: Option<&PassedOver>
 }
 
 /// Whether jobs wait only in named queues that stand, and run only in others.
-pub(in crate::diagnosis) fn do_jobs_only_run_elsewhere(facts: Facts<'_>) -> bool {
+pub(in crate::diagnosis) fn do_jobs_only_run_elsewhere(facts: Facts<'_>, causes: &[Cause]) -> bool {
     let served = facts.sample.ways.workers_serve;
     let stands_empty = |cause: &Cause| {
         matches!(cause.blame, Blame::Queue { .. })
             && facts.leases().iter().all(|lease| lease.served_as(served) != cause.named_queue.as_deref())
     };
-    let causes = facts.causes();
     !causes.is_empty() && causes.iter().all(stands_empty)
 }
 

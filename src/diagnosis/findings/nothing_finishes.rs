@@ -54,7 +54,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     if running == 0 || is_done_seen || is_expected || facts.own_row_locks() > 0 {
         return Judged::good(figure);
     }
-    if pile.is_none() && do_jobs_only_run_elsewhere(facts) {
+    if pile.is_none() && do_jobs_only_run_elsewhere(facts, &facts.causes()) {
         return Judged::good(figure);
     }
     if !still.is_proven && leases.iter().all(|lease| lease.since.is_none()) {
