@@ -245,7 +245,7 @@ async fn the_worker_serves_the_queue_that_was_shown_when_it_started() {
     let mut screen = Screen::start(&[scene.db.conninfo(), "--config", &scene.config], &[], (80, 24));
     screen.wait_for("no worker alive");
     screen.press("w");
-    screen.wait_for("runs jobs of: jobs.");
+    screen.wait_for("runs the jobs of the queue jobs");
     screen.press("\r");
     scene.until(1, "the job is done", DONE).await;
     screen.press("p");
@@ -277,7 +277,8 @@ async fn the_configuration_and_the_command_line_choose_other_queues() {
         screen.wait_for("listening");
         screen.wait_for("primary");
         screen.press("w");
-        screen.wait_for(&format!("runs jobs of: {queues}."));
+        let plural = if queues.contains(',') { "s" } else { "" };
+        screen.wait_for(&format!("runs the jobs of the queue{plural} {queues}"));
         screen.press("\r");
         scene.until_serving(&queues.replace(',', "")).await;
         screen.press("q");
