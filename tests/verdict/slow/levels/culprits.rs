@@ -54,17 +54,25 @@ async fn check_names_a_stuck_job_however_long_its_line_is() {
 
 #[tokio::test]
 async fn a_long_job_of_another_queue_is_not_blamed_for_the_queue_that_stands() {
-    let table = Table::of("oban").await;
+    let mut table = Table::of("oban").await;
     table
         .sql(
             "truncate oban_jobs;
              select add_ready(90, 'mail', '3 min');
              update oban_jobs set queue = 'mailers';
+             insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, inserted_at, scheduled_at, attempted_at, completed_at)
+             select 'completed', 'mailers', 'mail', '{}', 1, 1, t, t, t, t
+             from generate_series(400, 181, -1) n, lateral (select now() at time zone 'UTC' - n * interval '1 s') e(t);
              insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, attempted_by, inserted_at, scheduled_at, attempted_at)
              select 'executing', 'reports', 'report', '{}', 1, 1, '{shop@b,1}', t, t, t
              from (select now() at time zone 'UTC' - interval '4 min') e(t)",
         )
         .await;
+    // Every session here is newer than the report, as after a restart. So this role doesn't see them.
+    let role = format!("{}_reader", table.db.name);
+    table.sql(&format!("create role {role} login in role pg_read_all_data")).await;
+    table.connect_as(&role);
+    let _node = table.db.connect().await;
     let ran = table.run(Whole, &["check"]);
     assert!(ran.code == 1 && ran.out.contains("the queue mailers stands"), "{ran:?}");
     assert!(!ran.out.contains("nothing finishes"), "{ran:?}");
