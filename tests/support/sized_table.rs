@@ -60,6 +60,19 @@ impl Table {
         }
     }
 
+    /// Makes the commands read a hand-written table with the profile that pgwake suggests.
+    pub fn save_guess(&mut self) {
+        let at = self.args.iter().position(|arg| arg == "--table").unwrap();
+        let mut words = vec!["profile", "suggest", "-d", self.db.conninfo()];
+        // the table's name, and the role
+        words.extend(self.args[at + 1..].iter().map(String::as_str));
+        let suggested = program::run(&words, &[], "");
+        let file = program::home().join(format!("{}-profile.toml", self.db.name));
+        assert_eq!(suggested.code, 0, "{suggested:?}");
+        std::fs::write(&file, suggested.out).unwrap();
+        self.args.splice(at..at + 2, ["--profile".to_owned(), file.display().to_string()]);
+    }
+
     /// Makes the commands connect as this role.
     pub fn connect_as(&mut self, role: &str) {
         self.args.extend(["-U".to_owned(), role.to_owned()]);

@@ -62,7 +62,7 @@ fn act(table: &Table) -> Vec<Ran> {
 #[tokio::test]
 async fn two_lists_of_grants_suffice_for_a_guessed_table() {
     let name = "own-status";
-    let (for_admin, mut table) = (filled(name).await, filled(name).await);
+    let (mut for_admin, mut table) = (filled(name).await, filled(name).await);
     let role = format!("{}_role", table.db.name);
     add_role_without_rights(&table.client, &role).await;
     table.connect_as(&role);
@@ -70,6 +70,9 @@ async fn two_lists_of_grants_suffice_for_a_guessed_table() {
     let first = follow_doctor(&table).await;
     assert!(first.starts_with("fail: "), "{name}: {first}");
     assert_eq!(figures(&table), figures(&for_admin), "{name}");
+    // No action changes a table that's only guessed.
+    table.save_guess();
+    for_admin.save_guess();
     let second = follow_doctor(&table).await;
     assert!(second.lines().all(|line| line.starts_with("pass: ")), "{name}: {second}");
 
