@@ -8,7 +8,7 @@ use super::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
-const NOT_IN_THE_EXAMPLE: [&str; 27] = [
+const NOT_IN_THE_EXAMPLE: [&str; 28] = [
     "limits.shop.expect_every = '1h'",
     "limits.shop.ignore = ['failing']",
     "alerts.broken_for = '5s'",
@@ -21,6 +21,7 @@ const NOT_IN_THE_EXAMPLE: [&str; 27] = [
     "keys.backlog = 'F5'",
     "keys.claim-plan = 'F5'",
     "keys.next-ledger = 'F5'",
+    "sampling.cap = 5000",
     "targets.shop.bar = 'red'",
     "targets.shop.conninfo = 'dbname=shop'",
     "targets.shop.dbname = 'shop'",
