@@ -39,6 +39,9 @@ impl Zones {
         for (list, columns) in &self.undrawn {
             app.note_undrawn(*list, columns.clone());
         }
+        for (list, area, ..) in &self.lists {
+            app.note_drawn_lines(*list, area.height);
+        }
     }
 
     pub fn click(&self, column: u16, row: u16) -> Option<Msg> {

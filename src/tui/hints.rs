@@ -187,7 +187,10 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),
         Action::ReleaseExpired => {
-            app.sample().is_some_and(|s| s.counts.expired.value().is_none_or(|expired| *expired > 0))
+            let is_held_up =
+                app.queue().is_some_and(|it| it.roster().does_lock_explain(it.roster().taken_at));
+            !is_held_up
+                && app.sample().is_some_and(|s| s.counts.expired.value().is_none_or(|expired| *expired > 0))
         }
         // the tabs already show the keys that switch screens
         action => action.screen().is_none(),

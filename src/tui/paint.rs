@@ -85,18 +85,30 @@ pub(super) fn draw_padded_panel(
         .padding(Padding::horizontal(1));
     let inner = block.inner(area);
     block.render(area, buf);
-    if !title.is_empty() && area.width > 6 {
-        let room = usize::from(area.width) - 5;
-        // the last pieces matter least
-        let shown = (1..title.len()).rev().find(|n| pieces_width(&title[..=*n]) <= room).unwrap_or(0);
-        let cells = pieces_width(&title[..=shown]).min(room) as u16;
-        // plain text must not take the colour of the frame
-        buf.set_style(Rect::new(area.x + 1, area.y, cells + 2, 1), Style::reset());
-        draw_text(buf, area.x + 1, area.y, 1, " ", style);
-        let end = draw_line(buf, area.x + 2, area.y, cells, &title[..=shown]);
-        draw_text(buf, end, area.y, 1, " ", style);
-    }
+    draw_title(buf, area, title);
     inner
+}
+
+/// Writes a title into the top line of a frame. The last pieces matter least, and are left out if they don't fit.
+pub(super) fn draw_title(buf: &mut Buffer, frame: Rect, title: &[Piece]) {
+    if title.is_empty() || frame.width <= 6 {
+        return;
+    }
+    let room = usize::from(frame.width) - 5;
+    let shown = (1..title.len()).rev().find(|n| pieces_width(&title[..=*n]) <= room).unwrap_or(0);
+    let cells = pieces_width(&title[..=shown]).min(room) as u16;
+    let border = buf[(frame.x, frame.y)].style();
+    // plain text must not take the colour of the frame
+    buf.set_style(Rect::new(frame.x + 1, frame.y, cells + 2, 1), Style::reset());
+    draw_text(buf, frame.x + 1, frame.y, 1, " ", border);
+    let end = draw_line(buf, frame.x + 2, frame.y, cells, &title[..=shown]);
+    draw_text(buf, end, frame.y, 1, " ", border);
+}
+
+/// Draws `├───┤`, which begins a section of a frame.
+pub(super) fn draw_rule(buf: &mut Buffer, line: Rect, style: Style) {
+    let rule = "─".repeat(line.width.saturating_sub(2).into());
+    draw_text(buf, line.x, line.y, line.width, &format!("├{rule}┤"), style);
 }
 
 /// Highlights the selected row. Coloured text keeps its colour if it can be read there.

@@ -101,7 +101,7 @@ fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
     }
     assert_shows(&app, SMALL, &["▲ type-57", "▲ pool-39"]);
     keys(&mut app, "4");
-    assert!(row_with(&app, "pool-39").contains("▲ pool-39 1 12m00s ≤12m ago"));
+    assert!(row_with(&app, "▲ pool-39").contains("▲ pool-39 seen 12m ago 1 12m00s"));
     keys(&mut app, "3");
     assert!(row_with(&app, "▶▲").contains("pool-39"));
     assert!(!row_with(&app, "pool-0").contains('▲'));

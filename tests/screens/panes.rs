@@ -30,9 +30,13 @@ fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() 
         s.sessions = Reading::exact(sessions(), s.taken_at);
         send(&mut app, END as f64, Event::Sample(Box::new(s)));
         keys(&mut app, pressed);
-        assert_shows(&app, WIDE, &[title, detail]);
-        let has_pane_below = pressed.starts_with(['3', '4', '5']);
-        assert_eq!(text(&app, (139, 42)).contains(title), has_pane_below, "{pressed}");
+        if pressed.starts_with(['3', '4', '5']) {
+            let below_frame = format!("\n {} ", title.trim_matches(['╭', '─', ' ']));
+            assert_shows(&app, (120, 36), &[&below_frame, detail]);
+        } else {
+            assert_shows(&app, WIDE, &[title, detail]);
+            assert!(!text(&app, (139, 42)).contains(title), "{pressed}");
+        }
         keys(&mut app, "i");
         assert_shows(&app, SMALL, &[title, detail]);
     }
@@ -93,7 +97,7 @@ fn a_verdict_with_a_long_name_takes_another_line() {
         send(&mut app, second as f64, Event::Sample(Box::new(s)));
         let shown = rows(&app, SMALL);
         let words = shown[2..5].join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(words.contains("locked the first 20 jobs"), "{words}");
+        assert!(words.contains("locked 20 waiting jobs"), "{words}");
         shown.iter().position(|row| row.starts_with('╭'))
     };
     let long = lock(END, "the nightly export of all orders to the warehouse of the eastern region");
@@ -121,7 +125,7 @@ fn a_cause_shows_its_whole_error_at_every_width() {
 #[test]
 fn a_tall_terminal_keeps_the_figures_below_a_list() {
     let mut app = busy();
-    keys(&mut app, "4");
-    assert_shows(&app, (200, 60), &["╭ 4 Workers", "╭ Worker mail-", "Oldest ready"]);
+    keys(&mut app, "2");
+    assert_shows(&app, (200, 60), &["╭ Jobs by type", "╭ Job type", "Oldest ready"]);
     assert!(!text(&app, WIDE).contains("Oldest ready"));
 }

@@ -15,22 +15,29 @@ fn show(app: &mut App, second: u64, leases: Vec<Lease>) {
     send(app, second as f64, Event::Sample(Box::new(sample)));
 }
 
-fn heights(app: &App) -> Vec<usize> {
+/// The lines of the three headings, and of the time axis.
+fn borders(app: &App) -> Vec<usize> {
     let shown = rows(app, SIZE);
-    let tops = Vec::from_iter((0..shown.len()).filter(|y| shown[*y].starts_with('╭')));
-    tops.windows(2).map(|pair| pair[1] - pair[0]).collect()
+    Vec::from_iter((0..shown.len()).filter(|y| shown[*y].starts_with(['╭', '├', '╰'])))
+}
+
+fn line_with(app: &App, size: (u16, u16), words: &str) -> String {
+    let shown = rows(app, size);
+    shown.iter().find(|line| line.contains(words)).unwrap_or_else(|| panic!("{words}: {shown:#?}")).clone()
 }
 
 #[test]
-fn the_panel_with_the_focus_is_the_highest_however_many_jobs_run() {
-    for (at, key) in ["3", "4", "5"].into_iter().enumerate() {
+fn a_section_without_rows_is_one_line_and_no_section_moves_when_jobs_end() {
+    for key in ["3", "4", "5"] {
         let mut app = connected(setup());
-        show(&mut app, END - 1, Vec::new());
+        show(&mut app, END - 2, Vec::new());
         keys(&mut app, key);
-        let before = heights(&app);
-        assert!((0..3).all(|other| other == at || before[other] < before[at]), "{before:?}");
-        show(&mut app, END, (0..30).map(|id| lease(END, id, &format!("pod-{id}"), 0, 60)).collect());
-        assert_eq!(heights(&app), before);
+        let [_, leases, sessions, _] = borders(&app)[..] else { panic!("{}", text(&app, SIZE)) };
+        assert_eq!(sessions, leases + 1);
+        show(&mut app, END - 1, (0..5).map(|id| lease(END - 1, id, "pod-1", 0, 60)).collect());
+        let before = borders(&app);
+        show(&mut app, END, Vec::new());
+        assert_eq!(borders(&app), before);
     }
 }
 
@@ -54,26 +61,129 @@ fn a_session_that_only_listens_has_a_row_only_with_the_focus() {
     sample.sessions = Reading::exact(listeners.collect(), sample.taken_at);
     send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     keys(&mut app, "3");
-    assert_shows(&app, SIZE, &["1 session listens. None blocks"]);
+    assert_shows(&app, SIZE, &["1 listens · none blocks"]);
     assert!(!text(&app, SIZE).contains("pgwake/listen"));
     keys(&mut app, "5");
     assert_shows(&app, SIZE, &["pgwake/listen"]);
 }
 
 #[test]
-fn the_bar_of_a_lease_grows_while_it_is_held() {
+fn a_lease_is_a_bar_from_its_start() {
     let mut app = connected(setup());
-    let mut bars = Vec::new();
-    for held_s in [0, 20] {
-        show(
-            &mut app,
-            END + held_s,
-            vec![lease(END + held_s, 4711, "pod-1", held_s as i64, 40 - held_s as i64)],
-        );
-        keys(&mut app, "3");
-        bars.push(text(&app, SIZE).matches('━').count());
+    show(&mut app, END, vec![lease(END, 4711, "pod-1", 15, 40), lease(END, 4712, "pod-1", 0, 60)]);
+    keys(&mut app, "3");
+    let cells = |id| line_with(&app, SIZE, id).matches('━').count();
+    // The axis has 30 s in 46 columns.
+    assert!((23..=24).contains(&cells("4711")) && cells("4712") == 1, "{}", text(&app, SIZE));
+}
+
+/// A library whose workers are dead after 30 s without a heartbeat. Each worker's lease follows its heartbeat.
+fn with_heartbeats(second: u64, workers: &[(&str, u64)]) -> Sample {
+    let mut sample = flowing(second, 3.0, 3.0, 0);
+    sample.ways.is_foreign = true;
+    sample.ways.rescue =
+        serde_json::from_str(r#"{"by": "nobody", "after": 30, "beats": 3, "heartbeat": true}"#).ok();
+    let (mut rows, mut leases) = (Vec::new(), Vec::new());
+    for (id, (name, beat)) in (239..).zip(workers) {
+        let silent_s = (second - beat) as i64;
+        let seen_at = sample.taken_at - chrono::TimeDelta::seconds(silent_s);
+        rows.push(LibraryWorker {
+            name: (*name).into(),
+            seen_at,
+            dead_after_s: 30.0,
+            ..LibraryWorker::default()
+        });
+        leases.push(lease(second, id, name, silent_s, 30 - silent_s));
     }
-    assert_eq!(bars, [1, 4], "half of its lease, where no usual run is known");
+    hold(&mut sample, leases, &[]);
+    sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".into()));
+    sample.library_workers = Reading::exact(rows, sample.taken_at);
+    sample
+}
+
+fn lock_table(sample: &mut Sample, seconds: u64) {
+    let lock = TableLock {
+        pid: Some(22417),
+        application: "migrate".into(),
+        granted: true,
+        mode: "AccessExclusiveLock".into(),
+        seconds: Some(seconds as f64),
+        ..TableLock::default()
+    };
+    sample.evidence.table_locks = Reading::exact(vec![lock], sample.taken_at);
+}
+
+#[test]
+fn a_worker_behind_a_table_lock_is_dead_only_when_its_limit_has_passed_again() {
+    for (unlocked_s, is_dead) in [(0, false), (25, false), (40, true)] {
+        let mut app = connected(setup());
+        let (locked, unlocked) = (END - 200, END - unlocked_s);
+        for second in locked..=END {
+            let mut sample = with_heartbeats(second, &[("w1", locked - 2)]);
+            if second <= unlocked {
+                lock_table(&mut sample, second - locked);
+            }
+            send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        }
+        let offers_release = rows(&app, SIZE)[2].contains("r release");
+        keys(&mut app, "4");
+        let shown = text(&app, SIZE);
+        assert_eq!(
+            (shown.contains("dead 3m ago"), offers_release),
+            (is_dead, is_dead),
+            "{unlocked_s}: {shown}"
+        );
+        assert_eq!(shown.contains("waits for pid 22417"), unlocked_s == 0, "{shown}");
+    }
+}
+
+#[test]
+fn a_worker_that_was_dead_before_the_lock_stays_dead() {
+    let mut app = connected(setup());
+    let mut sample = with_heartbeats(END, &[("w1", END - 200), ("w2", END - 101)]);
+    lock_table(&mut sample, 100);
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    keys(&mut app, "4");
+    assert!(line_with(&app, SIZE, " w1 ").contains("dead 3m ago"), "{}", text(&app, SIZE));
+    assert!(line_with(&app, SIZE, " w2 ").contains("waits for pid 22417"));
+}
+
+#[test]
+fn opened_late_on_a_locked_table_the_lock_is_a_band_from_its_start() {
+    let mut app = connected(setup());
+    let mut sample = Sample::empty("jobs", quiet(END).taken_at);
+    sample.counts.ready = Reading::unknown(Trouble::Locked);
+    lock_table(&mut sample, 540);
+    update(&mut app, Msg::Event(Box::new(Event::Sample(Box::new(sample)))), now_at(END as f64));
+    for figure in ["│ Queue", "│ Oldest ready", "│ Leases", "│ Claims"] {
+        // Nine of the ten minutes that 63 columns show.
+        let cells = line_with(&app, SIZE, figure).matches('░').count();
+        assert!((56..=58).contains(&cells), "{}", text(&app, SIZE));
+    }
+}
+
+#[test]
+fn a_worker_that_has_left_stays_for_the_rest_of_the_incident() {
+    let mut app = connected(setup());
+    let left = END - 280;
+    send(
+        &mut app,
+        left as f64 - 1.0,
+        Event::Sample(Box::new(with_heartbeats(left - 1, &[("w1", left - 1)]))),
+    );
+    let last = left + 900;
+    for second in (left..=last).step_by(2) {
+        let mut sample = with_heartbeats(second, &[]);
+        sample.counts.ready = Reading::exact(second - left + 1, sample.taken_at);
+        sample.vitals.oldest_ready = Reading::exact(Some((second - left) as f64), sample.taken_at);
+        sample.flow.done = Reading::exact(0.0, sample.taken_at);
+        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+    }
+    update(&mut app, Msg::Key(Key::Char('4')), now_at(last as f64));
+    let screen =
+        pgwake::tui::screenshot::screen(&mut app, SIZE, now_at(last as f64), &super::pictures::dark());
+    let shown: String = screen.content().iter().map(|cell| cell.symbol()).collect();
+    assert!(shown.contains("left 15m ago"), "{shown}");
 }
 
 /// A frame shows job 1508. A sample replaces it before the key arrives.

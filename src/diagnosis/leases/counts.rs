@@ -102,7 +102,8 @@ pub(in crate::diagnosis) fn stuck_leases(facts: Facts<'_>) -> StuckLeases {
     }
     // Of thousands of leases only some are listed, but the sums cover all.
     for holder in facts.sample.holders.current().into_iter().flatten() {
-        if holder.expired > 0 || roster.is_dead(&holder.name) {
+        let is_held_up = holder.next_expiry.is_some_and(|at| roster.does_lock_explain(at));
+        if holder.expired > 0 && !is_held_up || roster.is_dead(&holder.name) {
             stuck.by_holder.entry(holder.name.clone()).or_insert(Level::Critical);
         }
     }

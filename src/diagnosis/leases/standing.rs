@@ -12,11 +12,14 @@
 //! A doubt counts for the job. While its own heartbeats come, only the first three apply. A run without a recorded start is as long
 //! as pgwake has watched it. The row's other times date it only if no backlog could have delayed its start.
 //!
+//! A limit that passed while the table was locked doesn't count, until the worker has had time to catch up.
+//!
 //! Example: mails take up to 20 s, and one has run for 10 minutes on a living worker. It's long by the fourth source, and not abandoned.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::type_flow::has_any_past;
 use crate::diagnosis::state::limits::{shortest_long_run, too_long_after, usual_run_on_record};
@@ -102,6 +105,22 @@ impl<'a> LeaseJudge<'a> {
     }
 
     pub(crate) fn standing(&mut self, lease: &'a Lease) -> Standing {
+        let standing = self.by_limits(lease);
+        let overdue_since = match standing {
+            Standing::Expired => lease.expires,
+            Standing::Long(run) => {
+                Since::before(self.facts.sample.taken_at, run.seconds - run.limit.seconds).map(|it| it.at)
+            }
+            _ => None,
+        };
+        if overdue_since.is_some_and(|at| self.roster.does_lock_explain(at)) {
+            Standing::Normal
+        } else {
+            standing
+        }
+    }
+
+    fn by_limits(&mut self, lease: &'a Lease) -> Standing {
         let sample = self.facts.sample;
         if let Some(death) = self.roster.death_of_lease(lease) {
             return Standing::Orphaned(death);

@@ -85,12 +85,14 @@ impl<'a> Facts<'a> {
         may_be_unlisted || self.pauses().iter().any(|pause| pause.covers(job_type))
     }
 
-    /// Expired leases whose jobs somebody waits for.
+    /// Expired leases whose jobs somebody waits for. One that a lock on the table kept from being renewed isn't among them yet.
     pub(in crate::diagnosis) fn expired_leases(&self) -> impl Iterator<Item = &'a Lease> {
-        let facts = *self;
-        self.leases()
-            .iter()
-            .filter(move |lease| lease.has_lapsed(facts.sample.taken_at) && facts.is_awaited(lease))
+        let (facts, roster) = (*self, self.roster());
+        self.leases().iter().filter(move |lease| {
+            lease.has_lapsed(facts.sample.taken_at)
+                && facts.is_awaited(lease)
+                && !lease.expires.is_some_and(|at| roster.does_lock_explain(at))
+        })
     }
 
     /// Whether the lease's job is neither paused nor a leftover.

@@ -48,7 +48,7 @@ impl Roster {
             return WorkerStatus::new(WorkerEvidence::SomeSessionEnded, at);
         }
         match own.evidence {
-            WorkerEvidence::Heartbeat | WorkerEvidence::Unread => own,
+            WorkerEvidence::Heartbeat | WorkerEvidence::BehindLock | WorkerEvidence::Unread => own,
             // The claim of this very lease says nothing about the time since.
             WorkerEvidence::Claim if own.since > lease.known_start() && Holder::is_name(&lease.holder) => {
                 own
@@ -92,7 +92,7 @@ impl Roster {
         if first_start.zip(held.since).is_some_and(|(start, since)| since + SAME_START < start) {
             return Some(Death::Restarted);
         }
-        let has_expired = held.expires.is_some_and(|at| at <= self.taken_at);
+        let has_expired = held.expires.is_some_and(|at| at <= self.taken_at && !self.does_lock_explain(at));
         (has_expired && self.ways.leases_follow_heartbeats()).then_some(Death::Lapsed)
     }
 
@@ -175,7 +175,11 @@ impl Roster {
             return None;
         }
         let silent_s = (self.taken_at - at).as_seconds_f64();
+        let due = |gap_s: f64| at + TimeDelta::seconds((gap_s * MISSED_BEATS) as i64);
         let evidence = match self.ways.heartbeat_gap_s() {
+            Some(gap_s) if silent_s > gap_s * MISSED_BEATS && self.does_lock_explain(due(gap_s)) => {
+                WorkerEvidence::BehindLock
+            }
             Some(gap_s) if silent_s > gap_s * MISSED_BEATS => WorkerEvidence::MissedHeartbeats,
             None if silent_s > Lease::ALIVE_FOR_S => return None,
             _ => WorkerEvidence::Heartbeat,

@@ -5,10 +5,14 @@ use std::collections::HashMap;
 use chrono::{DateTime, Utc};
 
 use super::events::RosterEvent;
+use super::locks::LockSpan;
 use super::sessions::{EndedSession, FirstSession};
 use super::status::{WorkerEvidence, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
 use crate::model::Ways;
+
+/// Seconds that a worker gets after a lock on the table, where its leases follow no heartbeat.
+const TO_CATCH_UP_S: f64 = 30.0;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Roster {
@@ -18,6 +22,8 @@ pub(crate) struct Roster {
     pub events: Vec<RosterEvent>,
     /// When the last of the workers' sessions ended, if nothing has shown a worker since.
     pub all_left_at: Option<DateTime<Utc>>,
+    /// The last lock on the table, which may be over.
+    pub last_lock: Option<LockSpan>,
     /// Whether any holder so far had a name, and whether any had none.
     pub has_named_holder: bool,
     pub has_unnamed_holder: bool,
@@ -77,6 +83,18 @@ impl Roster {
     pub(crate) fn last_of_all_missing(&self) -> Option<&RosterEntry> {
         let are_all_missing = self.alive().all(|worker| worker.status.is_missing());
         self.alive().filter(|_| are_all_missing).max_by_key(|worker| worker.status.since)
+    }
+
+    pub(crate) fn current_lock(&self) -> Option<LockSpan> {
+        self.last_lock.filter(|lock| lock.until == self.taken_at)
+    }
+
+    /// Whether a lock explains that a lease has been overdue since this time.
+    pub(crate) fn does_lock_explain(&self, overdue_since: DateTime<Utc>) -> bool {
+        let rescue = self.ways.rescue.as_ref().filter(|rescue| rescue.heartbeat);
+        let limit_s = rescue.and_then(|rescue| rescue.after).map_or(TO_CATCH_UP_S, |it| it as f64);
+        self.last_lock
+            .is_some_and(|lock| lock.from <= overdue_since && lock.is_within(limit_s, self.taken_at))
     }
 
     /// What a worker's row, claims and sessions say.

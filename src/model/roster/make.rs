@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use super::leases::last_renewal;
 use super::list::Roster;
+use super::locks::LockSpan;
 use super::status::{Death, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
 use super::{events, members, sessions};
@@ -19,9 +20,11 @@ impl Roster {
     pub(crate) fn next(&self, sample: &Sample) -> Self {
         let holders = sample.shown_holders().current().map_or(&[][..], Vec::as_slice);
         let leases = sample.leases.current().map_or(&[][..], Vec::as_slice);
+        let last_lock = LockSpan::last(self.last_lock, sample);
         let mut roster = Self {
+            last_lock,
             taken_at: sample.taken_at,
-            workers: members::list(&self.workers, sample),
+            workers: members::list(&self.workers, sample, last_lock),
             has_named_holder: self.has_named_holder || holders.iter().any(|it| Holder::is_name(&it.name)),
             has_unnamed_holder: self.has_unnamed_holder
                 || holders.iter().any(|it| !Holder::is_name(&it.name)),

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::locks::LockSpan;
 use super::worker::{Listing, RosterEntry, WorkerRecord};
 use crate::model::{Reading, Sample, Trouble, bounds};
 
@@ -21,13 +22,13 @@ pub(super) fn by_key(workers: &[RosterEntry]) -> HashMap<Key<'_>, &RosterEntry> 
 }
 
 /// Their statuses aren't set yet.
-pub(super) fn list(before: &[RosterEntry], sample: &Sample) -> Vec<RosterEntry> {
+pub(super) fn list(before: &[RosterEntry], sample: &Sample, lock: Option<LockSpan>) -> Vec<RosterEntry> {
     let now = sample.taken_at;
     let mut earlier = by_key(before);
     // A step back in time doesn't know what came later.
     earlier
         .retain(|_, old| old.first_listed <= now && (old.last_listed <= now || old.is_known_by_leases()));
-    let mut workers = with_rows(sample);
+    let mut workers = with_rows(sample, lock);
     for worker in &mut workers {
         if let Some(old) = earlier.get(&(worker.name.as_str(), worker.role())).copied() {
             earlier.remove(&(old.name.as_str(), old.role()));
@@ -61,10 +62,11 @@ pub(super) fn list(before: &[RosterEntry], sample: &Sample) -> Vec<RosterEntry> 
     workers
 }
 
-fn with_rows(sample: &Sample) -> Vec<RosterEntry> {
+fn with_rows(sample: &Sample, lock: Option<LockSpan>) -> Vec<RosterEntry> {
     let now = sample.taken_at;
     let entry = |record: WorkerRecord, is_read: bool| {
-        let listing = match (is_read, record.lived_at(now)) {
+        let is_behind_lock = lock.is_some_and(|lock| record.is_held_up_by(lock, now));
+        let listing = match (is_read, record.lived_at(now) || is_behind_lock) {
             (false, _) => Listing::Unread,
             (true, true) => Listing::Alive,
             (true, false) => Listing::Dead,
@@ -76,6 +78,7 @@ fn with_rows(sample: &Sample) -> Vec<RosterEntry> {
             first_listed: now,
             last_listed: now,
             was_dead: listing == Listing::Dead,
+            is_behind_lock,
             ..RosterEntry::default()
         }
     };
@@ -158,10 +161,17 @@ fn remembered<'a>(absent: impl Iterator<Item = &'a RosterEntry>, sample: &Sample
     let mut kept: Vec<&RosterEntry> = Vec::new();
     for old in absent {
         let kept_for = if old.is_known_by_leases() { HOLDER_KEPT_FOR } else { LEAVER_KEPT_FOR };
-        if sample.taken_at - old.last_listed < kept_for {
+        if sample.taken_at - old.last_listed < kept_for || has_work_stood_since(old, sample) {
             kept.push(old);
         }
     }
     kept.sort_by(|a, b| (b.last_listed, &a.name).cmp(&(a.last_listed, &b.name)));
     kept.into_iter().take(MOST_REMEMBERED).map(|old| without_row(old, sample)).collect()
+}
+
+/// Whether jobs wait, and none has moved since this worker was last there.
+fn has_work_stood_since(worker: &RosterEntry, sample: &Sample) -> bool {
+    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
+    sample.counts.ready.value() > Some(&0)
+        && last_progress.is_some_and(|at| at - worker.last_listed < TimeDelta::minutes(1))
 }

@@ -7,7 +7,7 @@
 //! | active | a fresh heartbeat, or a recent claim |
 //! | silent | it has missed two heartbeats, or holds a job while the others have restarted |
 //! | gone | its lock or its session is gone, it has signed off, or its limit has passed |
-//! | unknown | nothing is recorded about it |
+//! | unknown | nothing is recorded about it, or a lock on the table explains its silence |
 //!
 //! Example: a worker sends a heartbeat each minute, and its library gives up on it after five. Three minutes after a kill it's silent,
 //! and still counts as alive in the metrics. Only a [`Death`] changes what an action may do, because a worker without a session may
@@ -17,6 +17,7 @@ mod events;
 mod figures;
 mod leases;
 mod list;
+mod locks;
 mod make;
 mod members;
 mod sessions;

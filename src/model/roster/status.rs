@@ -41,6 +41,8 @@ pub(crate) enum WorkerEvidence {
     AllSessionsEnded,
     /// A session has ended that may have been its own.
     SomeSessionEnded,
+    /// It has missed heartbeats while the table was locked.
+    BehindLock,
     /// The last read of its row has failed.
     Unread,
     #[default]
@@ -65,7 +67,7 @@ impl WorkerStatus {
             Heartbeat | Claim => WorkerState::Active,
             MissedHeartbeats | OthersRestarted | HasSuccessor => WorkerState::Silent,
             Proof(_) | SignedOff | SessionEnded | AllSessionsEnded => WorkerState::Gone,
-            SomeSessionEnded | Unread | Nothing => WorkerState::Unknown,
+            SomeSessionEnded | BehindLock | Unread | Nothing => WorkerState::Unknown,
         }
     }
 

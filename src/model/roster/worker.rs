@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::locks::LockSpan;
 use super::status::{Death, WorkerEvidence, WorkerStatus};
 use crate::model::constants::MISSED_BEATS;
 use crate::model::{LibraryWorker, Ways, WorkerRow};
@@ -45,6 +46,8 @@ pub(crate) struct RosterEntry {
     pub(super) last_listed: DateTime<Utc>,
     /// Whether it was dead when its row was last read.
     pub(super) was_dead: bool,
+    /// Whether a lock on the table would explain a missed heartbeat.
+    pub(super) is_behind_lock: bool,
 }
 
 impl WorkerRecord {
@@ -69,6 +72,13 @@ impl WorkerRecord {
         }
     }
 
+    /// Whether it lived when the lock began, and its limit hasn't passed since the lock.
+    pub(super) fn is_held_up_by(&self, lock: LockSpan, now: DateTime<Utc>) -> bool {
+        self.seen_at() <= lock.until
+            && self.lived_at(lock.from)
+            && self.lived_at(self.seen_at() + (now - lock.until))
+    }
+
     /// Seconds between two heartbeats, if they're regular and known.
     fn gap_s(&self, ways: &Ways) -> Option<f64> {
         match self {
@@ -79,7 +89,7 @@ impl WorkerRecord {
 }
 
 impl RosterEntry {
-    /// Whether its row is within its limit, as the metrics count it. It may be silent or gone all the same.
+    /// Whether its row is within its limit, or a lock explains why it isn't. It may be silent or gone all the same.
     pub(crate) fn counts_as_alive(&self) -> bool {
         self.listing == Listing::Alive
     }
@@ -175,6 +185,9 @@ impl RosterEntry {
             }
             Listing::Removed(at) => WorkerStatus::new(WorkerEvidence::SignedOff, at),
             Listing::Dead => by_row(WorkerEvidence::Proof(Death::Dead)),
+            _ if self.is_behind_lock && (has_missed_beats(now) || !record.lived_at(now)) => {
+                by_row(WorkerEvidence::BehindLock)
+            }
             _ if has_missed_beats(now) => by_claim.unwrap_or(by_row(WorkerEvidence::MissedHeartbeats)),
             _ => by_row(WorkerEvidence::Heartbeat),
         }

@@ -13,8 +13,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::screens::crowding::is_crowded;
+use super::screens::events::draw_latest;
+use super::state::PANE_FROM;
 use super::state::lists::List;
-use super::state::{PANE_FROM, WORKERS_PAGE, details_height};
 use super::widgets::figures;
 use super::widgets::rows::Rows;
 use super::{Role, Ui, paint};
@@ -30,7 +31,7 @@ const EVIDENCE: &str = "Evidence";
 /// Draws the pane and the charts as far as the terminal has room for them, and returns the area for the lists.
 pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     if !ui.app.has_pane(area.width) {
-        return draw_below(ui, buf, area);
+        return area;
     }
     let left = draw_beside(ui, buf, area);
     let rows = ui.app.rows_below_list((buf.area.width, buf.area.height));
@@ -41,17 +42,6 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let heights = figures::Heights::new(figures::leading_tile(ui), rows.saturating_sub(figures::SMALLEST));
     figures::draw(ui, buf, charts, heights);
     lists
-}
-
-/// Draws the pane below the page of the workers, if the terminal is high enough. Returns the rest.
-fn draw_below(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    let height = details_height(area.height);
-    if height == 0 || !WORKERS_PAGE.contains(&ui.app.screen()) {
-        return area;
-    }
-    let [list, pane] = Layout::vertical([Constraint::Min(0), Constraint::Length(height)]).areas(area);
-    draw(ui, buf, pane);
-    list
 }
 
 /// The pane's share of this many columns. It gives way to text that the lists would cut.
@@ -68,8 +58,31 @@ fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
 }
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
-    let room = usize::from(pane.height.saturating_sub(2));
-    let (title, mut rows) = describe(Page::new(ui, usize::from(pane.width - 4), room));
+    let (title, rows) = fitting(ui, usize::from(pane.width - 4), pane.height.saturating_sub(2).into());
+    let inner = paint::draw_padded_panel(ui, buf, pane, &[ui.piece(title, Role::Title)], Role::Border);
+    paint::draw_lines(buf, inner, &rows);
+}
+
+/// Draws the details below their title, if more than a line of them fits. The latest events get the lines that are left.
+pub(super) fn draw_unframed(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let mut used = 0;
+    if area.height >= 3 {
+        let (title, mut rows) = fitting(ui, area.width.into(), usize::from(area.height - 1));
+        if !rows.is_empty() {
+            rows.insert(0, vec![ui.piece(title, Role::Title)]);
+            paint::draw_lines(buf, area, &rows);
+            used = area.height.min(rows.len() as u16 + 1);
+        }
+    }
+    // Without a row, the details have the events.
+    if used == 0 || ui.app.table(ui.app.list()).selection.key().is_some() {
+        draw_latest(ui, buf, Rect { y: area.y + used, height: area.height - used, ..area });
+    }
+}
+
+/// The title, and at most `room` rows.
+fn fitting(ui: Ui<'_>, cells: usize, room: usize) -> (String, Rows) {
+    let (title, mut rows) = describe(Page::new(ui, cells, room));
     if rows.len() > room {
         rows.truncate(room.saturating_sub(1));
         let key = ui.app.keys().key_text(Action::Details);
@@ -80,8 +93,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
             ui.piece(" shows all", Role::Dim),
         ]);
     }
-    let inner = paint::draw_padded_panel(ui, buf, pane, &[ui.piece(title, Role::Title)], Role::Border);
-    paint::draw_lines(buf, inner, &rows);
+    (title, rows)
 }
 
 /// Draws the verdict of the row that's selected in the table of all queues.

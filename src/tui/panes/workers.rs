@@ -21,9 +21,11 @@ pub(super) fn worker(page: &mut Page<'_>, line: &WorkerLine) -> String {
     let known = if page.is_in_full() { facts } else { further_facts };
     page.rows.extend(known(page.ui, line, page.cells));
     page.problems(|culprit| matches!(culprit, Culprit::Worker(name) if *name == line.name));
-    list_leases(page, "Its jobs", |lease| lease.holder == line.name, |lease| lease.job_type.clone());
-    events::list_about(page, &line.name);
-    format!("Worker {}", line.title)
+    if page.is_in_full() {
+        list_leases(page, "Its jobs", |lease| lease.holder == line.name, |lease| lease.job_type.clone());
+        events::list_about(page, &line.name);
+    }
+    if line.title.starts_with("worker ") { line.title.clone() } else { format!("Worker {}", line.title) }
 }
 
 pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
@@ -51,9 +53,7 @@ pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
         Culprit::Worker(name) => *name == lease.holder,
         _ => false,
     });
-    if Holder::is_name(&lease.holder) && !page.is_in_full() {
-        events::list_about(page, &lease.holder);
-    } else if Holder::is_name(&lease.holder) {
+    if Holder::is_name(&lease.holder) && page.is_in_full() {
         add_worker(page, Some(&lease.holder));
         let is_other = |other: &Lease| other.holder == lease.holder && other.id != lease.id;
         list_leases(page, "Other jobs of this worker", is_other, |other| other.job_type.clone());

@@ -1,8 +1,7 @@
 //! Whether the lists of a screen need room that the pane beside them has.
 
 use super::job_types;
-use super::workers_page::{sessions, workers};
-use crate::model::{Cause, JobRow, Lease};
+use crate::model::{Cause, JobRow};
 use crate::tui::Ui;
 use crate::tui::state::Screen;
 use crate::tui::state::lists::List;
@@ -18,17 +17,11 @@ pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
     let room = width.saturating_sub(FRAME);
     let types = || cuts_text(&job_types::columns(ui, room), app.table(List::Types), room);
     let causes = || cuts_text(Cause::COLUMNS, app.table(List::Causes), room);
-    let workers = || cuts_text(&workers::columns(ui, room), app.table(List::Workers), room);
     match app.screen() {
         Screen::Jobs if app.jobs_view().is_some() => {
             cuts_text(JobRow::COLUMNS, app.table(List::Jobs), room)
         }
         Screen::Jobs => types() || causes(),
-        Screen::Leases | Screen::Workers | Screen::Sessions => {
-            cuts_text(Lease::COLUMNS, app.table(List::Leases), room)
-                || workers()
-                || cuts_text(&sessions::columns(ui, room), app.table(List::Sessions), room)
-        }
-        Screen::Overview | Screen::WakeUps | Screen::Events => false,
+        _ => false,
     }
 }

@@ -44,7 +44,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let columns = grid::columns_fitting(EventColumn::Time, events.iter().map(|line| ui.clock(line.wall)));
     let grid = Grid { list: List::Events, columns: &columns, rows: events, empty };
     let wrapped = Some(Wrapped { column: EventColumn::Event.index(), text: Line::on_screen, indent: 2 });
-    grid.draw(ui, buf, inner, Look { mark: None, wrapped }, |line, w| row(ui, line, w));
+    grid.draw(ui, buf, inner, Look { mark: None, wrapped, graphs: None }, |line, w| row(ui, line, w));
 }
 
 fn row(ui: Ui<'_>, line: &Line, w: Widths<'_, EventColumn>) -> Vec<Vec<Piece>> {

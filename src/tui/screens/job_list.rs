@@ -65,6 +65,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     }
     let grid = Grid { list: List::Jobs, columns: &columns, rows: ui.app.jobs(), empty };
     let look = Look {
+        graphs: None,
         mark: Some(&|job| ui.app.job_mark(job)),
         wrapped: Some(Wrapped {
             column: JobColumn::Error.index(),

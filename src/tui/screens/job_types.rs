@@ -31,7 +31,11 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let [rows, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(inner);
     let columns = columns(ui, inner.width);
     let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty: without_rows(ui) };
-    let look = Look { mark: Some(&|line: &TypeLine| ui.app.type_mark(&line.job_type)), wrapped: None };
+    let look = Look {
+        mark: Some(&|line: &TypeLine| ui.app.type_mark(&line.job_type)),
+        wrapped: None,
+        graphs: None,
+    };
     grid.draw(ui, buf, rows, look, |line, w| type_row(ui, line, w));
     if below.height > 0
         && let Some(facts) = ui.app.backlog().and_then(|b| b.table.value())

@@ -127,6 +127,7 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let columns = grid::columns_fitting(CauseColumn::Since, all.iter().map(|cause| since_text(ui, cause)));
     let grid = Grid { list: List::Causes, columns: &columns, rows: ui.app.causes(), empty };
     let look = Look {
+        graphs: None,
         mark: Some(&|cause| ui.app.cause_mark(cause)),
         wrapped: Some(Wrapped {
             column: CauseColumn::Cause.index(),

@@ -35,7 +35,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, board: &Boa
     let grid = Grid { list: List::Queues, columns: &columns, rows: ui.app.queue_lines(), empty };
     // The last two columns are for the scrollbar.
     let table = Rect::new(area.x, area.y + 1, area.width - 2, rule - area.y - 1);
-    grid.draw(ui, buf, table, Look { mark: None, wrapped: None }, |line, widths| {
+    grid.draw(ui, buf, table, Look { mark: None, wrapped: None, graphs: None }, |line, widths| {
         cells(ui, &line.row, board, widths)
     });
     paint::draw_text(buf, area.x, rule, area.width, &"─".repeat(area.width.into()), ui.style(Role::Border));

@@ -29,7 +29,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         empty: (String::new(), Role::Dim),
     };
     let mark = |of: &Schedule| (of.is_overdue() || of.has_failed()).then_some(Level::Warn);
-    let look = Look { mark: Some(&mark), wrapped: None };
+    let look = Look { mark: Some(&mark), wrapped: None, graphs: None };
     grid.draw(ui, buf, inner, look, |of, w| row(ui, of, w));
 }
 

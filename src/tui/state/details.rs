@@ -36,9 +36,7 @@ impl SelectedJob {
 impl App {
     /// Whether the screen has a pane in a terminal this wide.
     pub(crate) fn has_pane(&self, columns: u16) -> bool {
-        columns >= PANE_FROM
-            && !self.board.is_open
-            && !matches!(self.screen, Screen::Overview | Screen::WakeUps)
+        columns >= PANE_FROM && !self.board.is_open && matches!(self.screen, Screen::Jobs | Screen::Events)
     }
 
     /// Whether the details in full begin with the evidence of the verdict. A problem and a figure have their own.

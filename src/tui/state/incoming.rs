@@ -66,7 +66,7 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
 
     queue.seen_states.note(sample);
     queue.seen_waits.note(sample);
-    queue.scale_expiry_bars(sample);
+    queue.note_lease_lengths(sample);
     let changes = app.world.add_sample(sample.clone(), now.mono);
     let queue = app.world.queue_or_insert(&sample.queue);
     if let Some(assessment) = queue.assessment(&app.setup, now.mono) {
@@ -120,6 +120,10 @@ fn log_dropped(world: &mut World, sample: &Sample, now: Now) {
 fn log_expired(world: &mut World, before: Option<&Sample>, after: &Sample, now: Now) {
     let count = |s: &Sample| s.counts.expired.current().copied();
     let Some(is) = count(after) else { return };
+    // Behind a lock on the table, living workers can't renew their leases.
+    if world.queue(&after.queue).is_some_and(|queue| queue.roster().does_lock_explain(after.taken_at)) {
+        return;
+    }
     let was = before.map_or(Some(0), count).unwrap_or(is);
     let name = &after.queue;
     match (was, is) {

@@ -62,7 +62,7 @@ pub use past::{history, playback};
 pub use setup::{FleetPart, Setup, WorkerSetup};
 pub(super) use shown_row::ShownRow;
 pub use update::update;
-pub(super) use workers_page::{WORKERS_PAGE, details_height, side_panel_height, tab_of};
+pub(super) use workers_page::{WORKERS_PAGE, tab_of};
 pub use world::{QueueState, World};
 
 pub use crate::model::Screen;

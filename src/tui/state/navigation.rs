@@ -6,7 +6,7 @@ use super::listing::board;
 use super::listing::lists::{List, arrange};
 use super::listing::selection::Selection;
 use super::listing::table::Table;
-use super::workers_page::{WORKERS_PAGE, details_height, side_panel_height, tab_of};
+use super::workers_page::{WORKERS_PAGE, tab_of};
 use super::{App, LIST_CHROME, Screen, arrange_lists, change_filter, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::find;
@@ -103,14 +103,9 @@ pub(super) fn switch_screen(app: &mut App, by: isize) {
 }
 
 pub(super) fn page_height(app: &App) -> isize {
-    /// A list's frame and heads.
-    const FRAME: u16 = 3;
     let mut rows = app.size.1.saturating_sub(LIST_CHROME + app.rows_below_list(app.size));
     if WORKERS_PAGE.iter().any(|screen| app.shows(*screen)) {
-        if !app.has_pane(app.size.0) {
-            rows -= details_height(rows + FRAME);
-        }
-        rows = rows.saturating_sub(2 * side_panel_height(rows + FRAME));
+        rows = app.table(app.list()).drawn_lines.unwrap_or(rows / 3);
     }
     isize::try_from(rows.max(1)).unwrap_or(1)
 }

@@ -38,7 +38,7 @@ pub struct QueueView {
 }
 
 impl QueueView {
-    pub(super) fn scale_expiry_bars(&mut self, sample: &Sample) {
+    pub(super) fn note_lease_lengths(&mut self, sample: &Sample) {
         let before = std::mem::take(&mut self.longest_leases);
         for holder in sample.holders.value().into_iter().flatten() {
             let left = holder.next_expiry.map_or(0.0, |at| (at - sample.taken_at).as_seconds_f64());

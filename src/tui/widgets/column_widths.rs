@@ -115,6 +115,17 @@ pub(in crate::tui) fn favour<C: ColumnName>(
     column.cells = column.cells.max(longest.min(most.into()).min(left));
 }
 
+/// The room in which the columns that matter most cut no text, with a gap of one cell.
+pub(in crate::tui) fn least_room<R>(columns: &[Column<R>], table: &Table) -> u16 {
+    let mut cells = usize::from(CURSOR);
+    for (at, column) in columns.iter().enumerate() {
+        if (column.rank <= BEFORE_TEXTS || table.sort == Some(at)) && table.shows_column(column) {
+            cells += column.cells.max(table.widest.get(at).copied().unwrap_or(0)) + 1;
+        }
+    }
+    u16::try_from(cells).unwrap_or(u16::MAX - 1)
+}
+
 /// Whether any text that the list has had doesn't fit into its column.
 pub(in crate::tui) fn cuts_text<R>(columns: &[Column<R>], table: &Table, room: u16) -> bool {
     // One cell is for the mark of a sick row.

@@ -77,6 +77,16 @@ impl<R> Wrapped<R> {
 pub(in crate::tui) struct Look<'a, R> {
     pub mark: Option<Mark<'a, R>>,
     pub wrapped: Option<Wrapped<R>>,
+    pub graphs: Option<Graphs<'a, R>>,
+}
+
+/// A graph to the right of each row.
+pub(in crate::tui) struct Graphs<'a, R> {
+    /// It may have no width.
+    pub area: Rect,
+    /// More than one only if all rows then fit.
+    pub lines_per_row: u16,
+    pub draw: &'a dyn Fn(&mut Buffer, Rect, &R),
 }
 
 /// Says how sick a row is.
@@ -99,7 +109,7 @@ impl<R: Row> Grid<'_, R> {
         ui: Ui<'_>,
         buf: &mut Buffer,
         inner: Rect,
-        Look { mark: mark_of, wrapped }: Look<'_, R>,
+        Look { mark: mark_of, wrapped, graphs }: Look<'_, R>,
         cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
     ) {
         if inner.height == 0 || inner.width < 4 {
@@ -130,7 +140,9 @@ impl<R: Row> Grid<'_, R> {
         let selection = if is_current { &ui.app.table(self.list).selection } else { &Selection::default() };
         let (len, rows) = (self.rows.len(), usize::from(inner.height - heads));
         let top = selection.top(len, rows);
-        let area = Rect { y: inner.y + heads, height: inner.height - heads, ..inner };
+        let graphs = graphs.filter(|it| it.area.width > 0);
+        let right = graphs.as_ref().map_or(inner.right(), |it| it.area.right());
+        let area = Rect::new(inner.x, inner.y + heads, right - inner.x, inner.height - heads);
         ui.zones.borrow_mut().add_list(self.list, area, top, len);
         if len > rows {
             let bar = Scrollbar::new(ScrollbarOrientation::VerticalRight).symbols(SCROLLBAR);
@@ -144,7 +156,7 @@ impl<R: Row> Grid<'_, R> {
         let mut y = area.y;
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
             let lines = wrapped.as_ref().map_or(&[][..], |(lines, _)| &lines[i]);
-            let height = lines.len().max(1) as u16;
+            let height = graphs.as_ref().map_or(lines.len().max(1) as u16, |it| it.lines_per_row);
             let at_cursor = i == selection.row();
             let selected = at_cursor && selection.key().is_some();
             let mark = match (selected, at_cursor && selection.is_gone()) {
@@ -184,10 +196,14 @@ impl<R: Row> Grid<'_, R> {
             }
             let own = Rect::new(inner.x, y, inner.width, height);
             if selected {
-                paint::select(ui, buf, own);
+                paint::select(ui, buf, if graphs.is_some() { Rect { height: 1, ..own } } else { own });
             }
-            if wrapped.is_some() {
-                ui.zones.borrow_mut().add(own, Msg::Row { list: self.list, row: i, top });
+            if let Some(graphs) = &graphs {
+                (graphs.draw)(buf, Rect { y, height, ..graphs.area }, row);
+            }
+            if wrapped.is_some() || height > 1 {
+                let whole = Rect { width: area.width, ..own };
+                ui.zones.borrow_mut().add(whole, Msg::Row { list: self.list, row: i, top });
             }
             y += height;
         }

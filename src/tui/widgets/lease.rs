@@ -4,30 +4,12 @@ use chrono::{DateTime, Utc};
 
 use crate::diagnosis::{Facts, Level};
 use crate::model::{Death, Holder, Lease, Sample, WorkerEvidence, WorkerStatus};
-use crate::text::{age, ago, at_most_ago};
+use crate::text::{age, ago, at_most_ago, width};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::WorkerLine;
 use crate::tui::widgets::grid::marked_role;
 use crate::tui::widgets::reading::{is_old, whole_seconds};
 use crate::tui::{Role, Ui};
-
-/// The bar of a lease is full after this many times its usual run.
-const FULL_AT_RUNS: f64 = 4.0;
-
-/// A bar for how long a lease has been held, against its type's usual run. Where that isn't known, it's against the lease's length.
-pub(in crate::tui) fn held_bar(ui: Ui<'_>, lease: &Lease, mark: Option<Level>, cells: usize) -> Vec<Piece> {
-    let usual_s = ui.app.finding_facts(ui.now).and_then(|facts| facts.usual_run(&lease.job_type));
-    let length_s = || ui.app.queue()?.longest_leases.get(&lease.holder).copied();
-    let full_s = usual_s.map(|seconds| seconds.max(1.0) * FULL_AT_RUNS).or_else(length_s);
-    let share = match lease.known_run_s(sampled_at(ui)).zip(full_s) {
-        _ if mark > Some(Level::Ok) => 1.0,
-        Some((held_s, full_s)) => held_s / full_s.max(1.0),
-        None => return Vec::new(),
-    };
-    let filled = ((share * cells as f64).round() as usize).max(1).min(cells);
-    let role = if is_old(ui, Sample::shown_holders) { Role::Dim } else { marked_role(ui, mark, Role::Ok) };
-    vec![ui.piece("━".repeat(filled), role)]
-}
 
 /// The time until a lease expires, or since it has. If the data is stale, the lease may have been renewed.
 pub(in crate::tui) fn expiry(
@@ -49,7 +31,7 @@ pub(in crate::tui) fn expiry(
     };
     let left = (expires - now).as_seconds_f64();
     if left <= 0.0 && stale {
-        return vec![(format!("? due {} ago", whole_seconds(-left)), style(Role::Dim))];
+        return vec![("unknown".to_owned(), style(Role::Dim))];
     }
     if left <= 0.0 {
         return vec![(
@@ -102,7 +84,7 @@ pub(in crate::tui) fn last_claim_text(ui: Ui<'_>, line: &WorkerLine) -> String {
 }
 
 /// `● alive`, or `silent 2m` or `dead 2m ago` with the age of its last sign of life. Some libraries don't record their workers.
-pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
+pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Piece {
     let WorkerStatus { evidence, since } = line.status;
     let seconds = since.map_or(0.0, |at| (ui.app.server_now(ui.now) - at).as_seconds_f64());
     let missing =
@@ -112,9 +94,16 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
         return ui.piece("not named", Role::Dim);
     }
     match evidence {
-        WorkerEvidence::Nothing | WorkerEvidence::SomeSessionEnded => ui.piece("unknown", Role::Dim),
+        WorkerEvidence::Nothing | WorkerEvidence::SomeSessionEnded => match since.max(line.last_claim) {
+            Some(at) => ui.piece(
+                format!("seen {}", ago((ui.app.server_now(ui.now) - at).as_seconds_f64())),
+                Role::Dim,
+            ),
+            None => ui.piece("unknown", Role::Dim),
+        },
         WorkerEvidence::Unread => unread(),
         _ if ui.app.is_stale(ui.now) => unread(),
+        WorkerEvidence::BehindLock => ui.piece(behind_lock(ui, cells), Role::Dim),
         WorkerEvidence::Heartbeat | WorkerEvidence::Claim => match line.other_role() {
             Some(role) => ui.piece(role, Role::Dim),
             None if line.here => ui.piece("this pgwake", Role::Ok),
@@ -131,4 +120,13 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
             if line.holds_leases() { missing(text) } else { ui.piece(text, Role::Dim) }
         }
     }
+}
+
+/// The state of a worker whose silence a lock on the table explains.
+pub(in crate::tui) fn behind_lock(ui: Ui<'_>, cells: usize) -> String {
+    let Some(lock) = ui.app.queue().and_then(|it| it.roster().current_lock()) else {
+        return "was blocked".to_owned();
+    };
+    let named = lock.pid.map(|pid| format!("waits for pid {pid}"));
+    named.filter(|text| width(text) <= cells).unwrap_or_else(|| "blocked".to_owned())
 }

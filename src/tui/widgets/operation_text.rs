@@ -69,7 +69,7 @@ pub(super) fn in_full(ui: Ui<'_>, preview: &Preview, cells: usize) -> Rows {
     {
         for line in names.iter().filter_map(|name| ui.app.worker_named(name)) {
             if line.has_heartbeats() {
-                rows.push(field(ui, "last seen", vec![worker_state(ui, line)]));
+                rows.push(field(ui, "last seen", vec![worker_state(ui, line, usize::MAX)]));
             } else if line.last_claim.is_some() {
                 rows.push(field(ui, "last claim", plain_text(ui, last_claim_text(ui, line))));
             }

@@ -23,7 +23,7 @@ pub(super) fn dialog(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
 
 pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows {
     let mut rows = fields(ui, [("worker", line.title.clone())], cells);
-    rows.push(field(ui, "state", vec![worker_state(ui, line)]));
+    rows.push(field(ui, "state", vec![worker_state(ui, line, cells)]));
     if let Some(h) = &line.holder {
         let mut held = plain_text(ui, format!("{} held", count(h.held)));
         if h.expired > 0 {

@@ -37,7 +37,7 @@ fn no_panel_repeats_a_sentence_of_the_verdict() {
 fn the_title_of_the_leases_has_the_running_jobs() {
     let mut compared = 0;
     for frame in all_of("345") {
-        let title = frame.lines.iter().find(|line| line.starts_with("╭ 3 Leases")).unwrap();
+        let title = frame.lines.iter().find(|line| line.starts_with("├ 3 Leases")).unwrap();
         if let Some(held) =
             phrases(title).iter().find(|part| part.ends_with(" held")).filter(|_| frame.running.is_some())
         {
@@ -68,16 +68,30 @@ fn a_queue_has_nothing_that_its_workers_cant_report() {
 }
 
 #[test]
-fn the_panels_of_the_page_move_only_with_the_verdict() {
+fn while_all_is_well_a_section_of_the_page_shrinks_only_for_another_that_grows() {
+    let heights = |frame: &Frame| {
+        let borders =
+            Vec::from_iter((0..frame.lines.len()).filter(|y| frame.lines[*y].starts_with(['╭', '├', '╰'])));
+        Vec::from_iter(borders.windows(2).map(|pair| pair[1] - pair[0]))
+    };
+    let mut compared = 0;
     for film in FILMS.iter() {
-        for key in ["3", "4", "5"] {
+        // With the focus, Sessions also lists the listeners, which a deploy replaces.
+        for key in ["3", "4"] {
             for [before, _, after] in frames_of(film, key).windows(3).map(|it| [it[0], it[1], it[2]]) {
-                if before.places("╭")[0] == after.places("╭")[0] {
-                    assert_eq!(before.places("╭"), after.places("╭"), "\n{before}\n{after}");
+                if [before, after].iter().all(|it| it.title() == "healthy")
+                    && before.places("╭") == after.places("╭")
+                {
+                    let (was, is) = (heights(before), heights(after));
+                    let has_grown = (0..3).any(|at| is[at] > was[at]);
+                    // More workers get lower graphs, which may take fewer lines.
+                    assert!(has_grown || is[1..] == was[1..], "\n{before}\n{after}");
+                    compared += 1;
                 }
             }
         }
     }
+    assert!(compared > 100, "{compared}");
 }
 
 #[test]

@@ -8,9 +8,9 @@ use crate::suite::table::Fact;
 /// The key of each screen, and a title that it has.
 const SCREENS: [(&str, &str); 6] = [
     ("2", "╭ Jobs by type"),
-    ("3", "╭ 3 Leases"),
+    ("3", "├ 3 Leases"),
     ("4", "╭ 4 Workers"),
-    ("5", "╭ 5 Sessions"),
+    ("5", "├ 5 Sessions"),
     ("6", "How long new jobs wait"),
     ("7", "╭ Events"),
 ];

@@ -46,6 +46,7 @@ impl Facts<'_> {
             WorkerEvidence::SomeSessionEnded => format!("a worker's session ended {}", ago(seconds)),
             WorkerEvidence::Heartbeat
             | WorkerEvidence::Claim
+            | WorkerEvidence::BehindLock
             | WorkerEvidence::Unread
             | WorkerEvidence::Nothing => {
                 return None;

@@ -13,7 +13,7 @@ use crate::tui::screens::workers_page::workers;
 use crate::tui::state::Msg;
 use crate::tui::state::lists::{ColumnName, List, TypeColumn, TypeLine, WorkerColumn, WorkerLine};
 use crate::tui::state::table::{Row, Table};
-use crate::tui::widgets::chart::{Bar, draw_bars};
+use crate::tui::widgets::chart::Bar;
 use crate::tui::widgets::figures::row_graphs::{self, Subject};
 use crate::tui::widgets::figures::{Axis, Picture};
 use crate::tui::widgets::grid::{Widths, filter_title, marked_role};
@@ -156,7 +156,7 @@ where
                 paint::select(ui, buf, line_at(y));
             }
             let bars = (self.graph)(ui, axis, Subject::One((self.name)(line)));
-            draw_bars(buf, Rect { y, height, ..graphs }, &bars, ui.style(Role::Failed));
+            row_graphs::draw(ui, buf, Rect { y, height, ..graphs }, axis, &bars);
             let whole = Rect { width: graphs.right() - texts.x, height, ..line_at(y) };
             ui.zones.borrow_mut().add(whole, Msg::Row { list: self.list, row: *row, top: 0 });
             y += height;
@@ -213,8 +213,7 @@ where
     ) {
         let table = ui.app.table(self.list);
         let border = ui.style(if ui.app.list() == self.list { Role::Focus } else { Role::Border });
-        let rule = "─".repeat(usize::from(graphs.right() - texts.x) + 2);
-        paint::draw_text(buf, texts.x - 2, texts.y, u16::MAX, &format!("├{rule}┤"), border);
+        paint::draw_rule(buf, Rect::new(texts.x - 2, texts.y, graphs.right() - texts.x + 4, 1), border);
         let mut write = |x: u16, pieces: &[Piece]| {
             let cells = (paint::pieces_width(pieces) as u16).min(graphs.right().saturating_sub(x));
             paint::clear(buf, Rect::new(x - 1, texts.y, cells + 2, 1));
@@ -271,12 +270,7 @@ where
         // The sum would include the rows that a filter hides.
         if ui.app.table(self.list).filter.is_empty() {
             let names = Vec::from_iter(shown.iter().map(|row| (self.name)(self.rows[*row])));
-            draw_bars(
-                buf,
-                graphs,
-                &(self.graph)(ui, axis, Subject::AllBut(&names)),
-                ui.style(Role::Failed),
-            );
+            row_graphs::draw(ui, buf, graphs, axis, &(self.graph)(ui, axis, Subject::AllBut(&names)));
         }
     }
 }

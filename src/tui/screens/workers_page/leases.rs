@@ -3,44 +3,91 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::{dim_lines, draw_footnotes, draw_panel};
+use super::{Place, Section, dim_lines};
 use crate::model::{Lease, RowLocks, Sample, Screen};
 use crate::text::{count, counted, fit};
-use crate::tui::paint::{Piece, shorten_middle};
+use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
+use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
-use crate::tui::widgets::lease::{expiry, held_bar, held_text, sampled_at};
-use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
+use crate::tui::widgets::figures::Axis;
+use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
+use crate::tui::widgets::lease::{expiry, held_text, sampled_at};
+use crate::tui::widgets::reading::{
+    empty_list, format_count, format_reading, is_old, row_role, title_note,
+};
 use crate::tui::{Role, Ui};
 
 /// Workers take the first due rows, and none of those is locked.
 pub(super) const NO_LOCK: &str = "none right now";
+/// During a problem, the section gives up its room once no lease was held for this many seconds.
+const EMPTY_FOR_S: f64 = 10.0;
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let app = ui.app;
-    let list = app.leases();
-    let none = if app.holds_by_lock() {
+pub(super) fn section(ui: Ui<'_>, cells: u16) -> Section {
+    let none = if ui.app.holds_by_lock() {
         NO_LOCK
-    } else if app.only_holder().is_some() {
+    } else if ui.app.only_holder().is_some() {
         "this worker has no leases now"
     } else {
-        "no leases now"
+        // The title has the count.
+        ""
     };
-    let mut inner = draw_panel(ui, buf, area, Screen::Leases, title_notes(ui, list.len()));
-    if let Some(text) = assumption(ui).filter(|_| app.shows(Screen::Leases)) {
-        inner = draw_footnotes(buf, inner, &dim_lines(ui, text, inner.width));
+    Section {
+        screen: Screen::Leases,
+        notes: title_notes(ui, ui.app.table(List::Leases).order.len()),
+        rows: kept_rows(ui),
+        empty: empty_list(ui.app.sample().map(Sample::shown_leases), none),
+        footnotes: assumption(ui).map(|text| dim_lines(ui, text, cells)).unwrap_or_default(),
     }
+}
+
+/// Short jobs come and go, so the room follows the most leases so far, in steps.
+fn kept_rows(ui: Ui<'_>) -> usize {
+    const STEP: usize = 3;
+    let table = ui.app.table(List::Leases);
+    let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());
+    let was_any_held = ui.app.queue().is_some_and(|it| it.row_history.holders.was_any_busy(EMPTY_FOR_S));
+    if table.most_rows == 0 || table.total == 0 && has_problem && !was_any_held {
+        return 0;
+    }
+    table.most_rows.next_multiple_of(STEP)
+}
+
+pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<Lease>> {
     let mut columns = LeaseColumn::columns();
-    favour(&mut columns, LeaseColumn::Type, inner.width / 3, app.table(List::Leases), inner.width);
-    let grid = Grid {
-        list: List::Leases,
-        columns: &columns,
-        rows: list,
-        empty: empty_list(app.sample().map(Sample::shown_leases), none),
+    favour(&mut columns, LeaseColumn::Type, room / 3, ui.app.table(List::Leases), room);
+    columns
+}
+
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Place, empty: (String, Role)) {
+    let columns = columns(ui, place.texts.width);
+    let grid = Grid { list: List::Leases, columns: &columns, rows: ui.app.leases(), empty };
+    let graphs = Graphs {
+        area: place.graphs,
+        lines_per_row: 1,
+        draw: &|buf, line, lease| draw_bar(ui, buf, line, place.axis, lease),
     };
-    let look = Look { mark: Some(&|lease: &Lease| app.lease_mark(lease)), wrapped: None };
-    grid.draw(ui, buf, inner, look, |lease, w| row(ui, lease, w));
+    let mark = |lease: &Lease| ui.app.lease_mark(lease);
+    let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };
+    grid.draw(ui, buf, place.texts, look, |lease, w| row(ui, lease, w));
+}
+
+/// From the lease's start until it was last read.
+fn draw_bar(ui: Ui<'_>, buf: &mut Buffer, line: Rect, axis: Axis, lease: &Lease) {
+    let read_at = ui.app.sample().and_then(|sample| sample.shown_leases().at());
+    let is_old = is_old(ui, Sample::shown_leases);
+    let until = read_at.filter(|_| is_old).unwrap_or_else(|| ui.app.server_now(ui.now));
+    let columns = axis.between(ui, lease.known_start().unwrap_or(until), until);
+    let role =
+        if is_old { Role::Dim } else { grid::marked_role(ui, ui.app.lease_mark(lease), Role::Spark) };
+    paint::draw_text(
+        buf,
+        line.x + columns.start,
+        line.y,
+        line.width,
+        &"━".repeat(columns.len()),
+        ui.style(role),
+    );
 }
 
 /// Says that the ends of the leases are assumed, or that they're row locks.
@@ -87,7 +134,7 @@ fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
         return vec![ui.piece(text, Role::Dim)];
     }
     let mut pieces = vec![ui.piece(format!(" · {held} held"), Role::Dim)];
-    if !s.ways.lacks_lease_ends && s.counts.expired.current() != Some(&0) {
+    if !s.ways.lacks_lease_ends && s.counts.expired.value() != Some(&0) {
         pieces.push(ui.piece(format!(" · {expired} expired"), Role::Warn));
     }
     pieces
@@ -113,7 +160,6 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
         LeaseColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
         LeaseColumn::Worker => grid::text_cell(ui, &holder_title(&lease.holder), cells, role),
         LeaseColumn::Expiry => expiry(ui, lease.expires, mark),
-        LeaseColumn::Bar => held_bar(ui, lease, mark, cells),
         LeaseColumn::Held => grid::right_cell(ui, &held, cells, role),
         LeaseColumn::Attempts => grid::right_cell(ui, &lease.runs_text(), cells, role),
         LeaseColumn::Backend => grid::right_cell(ui, &backend, cells, Role::Dim),

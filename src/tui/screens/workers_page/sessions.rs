@@ -3,13 +3,13 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::{draw_footnotes, draw_panel};
+use super::Section;
 use crate::diagnosis::{Level, Problem, describe_notify_lock};
 use crate::model::{
     Quality, Sample, Screen, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind,
 };
 use crate::text::{age, bytes_count, count, counted, fit, millis};
-use crate::tui::paint::{self, Badge, Piece};
+use crate::tui::paint::{Badge, Piece};
 use crate::tui::state::lists::{ColumnName, List, SessionColumn};
 use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::state::table::Column;
@@ -18,43 +18,42 @@ use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let mut inner = draw_panel(ui, buf, area, Screen::Sessions, title_notes(ui));
+/// Without the focus, the sessions that only listen are counted, and not listed. The others come first, so a click finds its row.
+fn listed(ui: Ui<'_>) -> Vec<&SessionLine> {
     let mut rows = ui.app.sessions();
-    let mut empty = empty_list(ui.app.sample().map(|s| &s.sessions), empty_text(ui.app.sample()));
-    if ui.app.shows(Screen::Sessions) {
-        let notes = Vec::from_iter(warning_line(ui).into_iter().chain(server_line(ui)));
-        inner = draw_footnotes(buf, inner, &notes);
-    } else {
-        // The others come first, so a click still finds its row.
-        let listeners = rows.extract_if(.., |line| line.only_listens()).count();
-        if listeners > 0 {
-            let listen = format!(
-                "{} {}.",
-                counted(listeners as u64, "session"),
-                if listeners == 1 { "listens" } else { "listen" }
-            );
-            if rows.len() + 1 < usize::from(inner.height) && !rows.is_empty() {
-                let y = inner.y + rows.len() as u16 + 1;
-                paint::draw_text(
-                    buf,
-                    inner.x + 2,
-                    y,
-                    inner.width.saturating_sub(2),
-                    &listen,
-                    ui.style(Role::Dim),
-                );
-            }
-            empty.0 = format!("{listen} {}", empty.0);
-        }
+    rows.retain(|line| ui.app.shows(Screen::Sessions) || !line.only_listens());
+    rows
+}
+
+pub(super) fn section(ui: Ui<'_>) -> Section {
+    let table = ui.app.table(List::Sessions);
+    let listeners = table.order.len() - listed(ui).len();
+    let mut notes = title_notes(ui);
+    if listeners > 0 {
+        let verb = if listeners == 1 { "listens" } else { "listen" };
+        notes.push(ui.piece(format!(" · {} {verb}", count(listeners as u64)), Role::Dim));
     }
+    Section {
+        screen: Screen::Sessions,
+        notes,
+        // There, a session comes and goes with each job.
+        rows: if ui.app.holds_by_lock() { table.most_rows } else { table.total } - listeners,
+        empty: empty_list(ui.app.sample().map(|s| &s.sessions), empty_text(ui.app.sample())),
+        footnotes: match ui.app.shows(Screen::Sessions) {
+            true => Vec::from_iter(warning_line(ui).into_iter().chain(server_line(ui))),
+            false => Vec::new(),
+        },
+    }
+}
+
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, inner: Rect, empty: (String, Role)) {
     let columns = columns(ui, inner.width);
-    let grid = Grid { list: List::Sessions, columns: &columns, rows, empty };
-    grid.draw(ui, buf, inner, Look { mark: None, wrapped: None }, |line, w| row(ui, line, w));
+    let grid = Grid { list: List::Sessions, columns: &columns, rows: listed(ui), empty };
+    grid.draw(ui, buf, inner, Look { mark: None, wrapped: None, graphs: None }, |line, w| row(ui, line, w));
 }
 
 /// A column of words has room for them, or is left out. The details have all.
-pub(in crate::tui) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<SessionLine>> {
+fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<SessionLine>> {
     let table = ui.app.table(List::Sessions);
     let mut columns = SessionColumn::columns();
     favour(&mut columns, SessionColumn::Application, room / 4, table, room);
@@ -120,8 +119,8 @@ fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
 /// An empty list isn't good news while sessions are hidden.
 fn empty_text(sample: Option<&Sample>) -> &'static str {
     match sample.and_then(|s| s.evidence.hidden.value()) {
-        Some(h) if h.sessions > 0 => "This role can't see all sessions, so one may block.",
-        _ => "None blocks, and none has an old transaction.",
+        Some(h) if h.sessions > 0 => "this role can't see all sessions, so one may block",
+        _ => "none blocks",
     }
 }
 

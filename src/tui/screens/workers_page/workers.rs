@@ -1,24 +1,26 @@
-//! The panel of the workers: the embedded worker, other workers that report, and workers known only by their leases.
+//! The section of the workers: the embedded worker, other workers that report, and workers known only by their leases.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
 
-use super::draw_panel;
 use super::leases::NO_LOCK;
-use crate::model::{BudgetState, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerState};
-use crate::text::{count, millis, percent};
+use super::{Place, Section};
+use crate::model::{
+    BudgetState, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence, WorkerState,
+};
+use crate::text::{count, millis, percent, width};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
-use crate::tui::widgets::lease::{expiry, held_text, last_claim_text, sampled_at, worker_state};
+use crate::tui::widgets::figures::row_graphs::{self, Subject};
+use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
+use crate::tui::widgets::lease::{
+    behind_lock, expiry, held_text, last_claim_text, sampled_at, worker_state,
+};
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let list = ui.app.workers();
-    let inner = draw_panel(ui, buf, area, Screen::Workers, title_notes(ui, &list));
+pub(super) fn section(ui: Ui<'_>) -> Section {
     let empty = match ui.app.sample() {
         None => ("no data yet".to_owned(), Role::Unknown),
         Some(s) if s.row_locks.is_some() => empty_list(Some(s.shown_holders()), NO_LOCK),
@@ -37,14 +39,37 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             _ => ("no worker is reporting, and no job is running".to_owned(), Role::Warn),
         },
     };
-    let columns = columns(ui, inner.width);
-    let grid = Grid { list: List::Workers, columns: &columns, rows: list, empty };
-    let look = Look { mark: Some(&|line: &WorkerLine| ui.app.worker_mark(&line.name)), wrapped: None };
-    grid.draw(ui, buf, inner, look, |line, w| row(ui, line, w));
+    Section {
+        screen: Screen::Workers,
+        notes: title_notes(ui, &ui.app.workers()),
+        rows: ui.app.table(List::Workers).total,
+        empty,
+        footnotes: Vec::new(),
+    }
 }
 
-pub(in crate::tui) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Place, empty: (String, Role)) {
+    let columns = columns(ui, place.texts.width);
+    let grid = Grid { list: List::Workers, columns: &columns, rows: ui.app.workers(), empty };
+    let graphs = Graphs {
+        area: place.graphs,
+        lines_per_row: place.lines_per_row,
+        draw: &|buf, area, line: &WorkerLine| {
+            let bars = row_graphs::of_holder(ui, place.axis, Subject::One(&line.name));
+            row_graphs::draw(ui, buf, area, place.axis, &bars);
+        },
+    };
+    let mark = |line: &WorkerLine| ui.app.worker_mark(&line.name);
+    let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };
+    grid.draw(ui, buf, place.texts, look, |line, w| row(ui, line, w));
+}
+
+pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
     let mut columns = WorkerColumn::columns();
+    if ui.app.workers().iter().any(|line| line.status.evidence == WorkerEvidence::BehindLock) {
+        let state = &mut columns[WorkerColumn::State.index()];
+        state.cells = state.cells.max(width(&behind_lock(ui, usize::from(room / 3))));
+    }
     favour(&mut columns, WorkerColumn::Name, room / 5 * 3, ui.app.table(List::Workers), room);
     columns
 }
@@ -112,8 +137,15 @@ fn counts_by_state(ui: Ui<'_>, sample: &Sample, roster: &Roster) -> Vec<Piece> {
         return Vec::new();
     }
     let missing = roster.alive().filter(|worker| worker.status.is_missing()).count();
-    let alive = roster.alive().count() - missing;
-    let mut pieces = vec![ui.piece(format!(" · {}{alive} alive", on_record.quality().mark()), Role::Dim)];
+    let blocked = roster.alive().filter(|it| it.status.evidence == WorkerEvidence::BehindLock).count();
+    let alive = roster.alive().count() - missing - blocked;
+    let mut pieces = Vec::new();
+    if alive > 0 || blocked == 0 {
+        pieces.push(ui.piece(format!(" · {}{alive} alive", on_record.quality().mark()), Role::Dim));
+    }
+    if blocked > 0 {
+        pieces.push(ui.piece(format!(" · {blocked} held up by a lock"), Role::Dim));
+    }
     if missing > 0 {
         pieces.push(ui.piece(format!(" · {missing} missing"), Role::Warn));
     }
@@ -127,6 +159,9 @@ fn counts_by_state(ui: Ui<'_>, sample: &Sample, roster: &Roster) -> Vec<Piece> {
 
 fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     match &line.holder {
+        None if ui.app.sample().is_some_and(|sample| sample.shown_holders().value().is_none()) => {
+            grid::right_cell(ui, "—", cells, Role::Unknown)
+        }
         None => grid::right_cell(ui, "0", cells, Role::Dim),
         Some(h) => {
             let role = grid::marked_role(ui, ui.app.holder_mark(&line.name), Role::Text);
@@ -167,7 +202,7 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
                 grid::marked_role(ui, ui.app.worker_mark(&line.name), role),
             ),
             (WorkerColumn::State, _) if !Holder::is_name(&line.name) => Vec::new(),
-            (WorkerColumn::State, _) => vec![worker_state(ui, line)],
+            (WorkerColumn::State, _) => vec![worker_state(ui, line, cells)],
             (WorkerColumn::Held, _) => held_cell(ui, line, cells),
             (WorkerColumn::Longest, _) => figure(&longest, grid::marked_role(ui, mark, role)),
             (WorkerColumn::LastClaim, _) => figure(&last_claim_text(ui, line), role),

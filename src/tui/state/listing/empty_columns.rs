@@ -3,7 +3,6 @@
 use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
-use crate::model::Holder;
 use crate::model::{JobRow, JobState, Sample};
 use crate::tui::state::App;
 
@@ -101,12 +100,10 @@ pub(super) fn of_workers(app: &App) -> Heads {
     let Some(sample) = app.sample() else { return Heads::new() };
     heads(&[
         (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
-        (lacks_heartbeats(sample), &[WorkerColumn::Host]),
-        (lacks_heartbeats(sample) && !has_missing_worker(app), &[WorkerColumn::State]),
+        // There, the state has the last claim.
+        (lacks_heartbeats(sample) && !app.names_no_workers(), &[WorkerColumn::LastClaim]),
+        (lacks_heartbeats(sample) && app.names_no_workers(), &[WorkerColumn::State]),
+        (app.workers.iter().all(|line| line.host().is_none()), &[WorkerColumn::Host]),
         (lacks_reports(sample), &REPORTED),
     ])
-}
-
-fn has_missing_worker(app: &App) -> bool {
-    app.workers.iter().any(|line| line.status.is_missing() && Holder::is_name(&line.name))
 }

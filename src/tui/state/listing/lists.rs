@@ -147,6 +147,10 @@ impl App {
         self.table_mut(list).undrawn = columns;
     }
 
+    pub(crate) fn note_drawn_lines(&mut self, list: List, lines: u16) {
+        self.table_mut(list).drawn_lines = Some(lines);
+    }
+
     pub fn is_typing(&self) -> bool {
         self.typing
     }

@@ -132,7 +132,6 @@ columns!(LeaseColumn of Lease {
         .by(|l| text(l.named_queue.as_ref()?)),
     Worker => growing("worker", 12, 48, 0).fitting(|l: &Lease| &l.holder).by(|l| text(&l.holder)),
     Held => fixed("held", 7, true, 0).by(|l| time(l.since?)),
-    Bar => fixed("", 8, false, 1),
     Expiry => fixed("expires in", EXPIRY, false, 0).by(|l| time(l.expires?)),
     Attempts => fixed("attempts", 9, true, 3).by(|l| number(l.attempts? as f64)),
     Backend => fixed("backend", 8, true, 5),
@@ -153,12 +152,12 @@ impl Row for Lease {
 
 columns!(WorkerColumn of WorkerLine {
     Name => growing("worker", 11, 24, 0).fitting(|w: &WorkerLine| &w.title).by(|w| text(&w.name)),
-    State => growing("state", 12, 12, 0).by(|w| time(w.row.as_ref()?.seen_at)),
+    State => growing("state", 12, 12, 0).by(|w| time(w.status.since?)),
     Held => Column { most: 6, ..fixed("holds", 5, true, 0) }
         .by(|w| number(w.holder.as_ref().map_or(0.0, |h| h.held as f64))),
     Longest => fixed("longest", 7, true, 0).by(|w| number(-w.holds_since?.timestamp_millis() as f64)),
-    LastClaim => fixed("last claim", 10, true, 0).by(|w| time(w.last_claim?)),
-    Expiry => fixed("expires in", EXPIRY, false, 2).by(|w| time(w.holder.as_ref()?.next_expiry?)),
+    LastClaim => fixed("last claim", 10, true, 2).by(|w| time(w.last_claim?)),
+    Expiry => fixed("expires in", EXPIRY, false, 4).by(|w| time(w.holder.as_ref()?.next_expiry?)),
     ClaimsOk => fixed("claims ok", 9, true, 1).by(|w| number(w.row.as_ref()?.counters.claim_success()?)),
     Done => fixed("done", 8, true, 2).by(|w| number(w.row.as_ref()?.counters.jobs_done as f64)),
     WakeP95 => fixed("wake p95", 9, true, 2).by(|w| number(w.row.as_ref()?.wake_latency.p95?)),

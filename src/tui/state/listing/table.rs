@@ -105,6 +105,8 @@ pub struct Table {
     pub(crate) most_rows: usize,
     /// Indexes of the columns that the last frame left out.
     pub(crate) undrawn: Vec<usize>,
+    /// The lines that its rows had in the last frame.
+    pub(crate) drawn_lines: Option<u16>,
     /// Only for the lists of the Overview.
     pub(crate) ranking: Ranking,
 }

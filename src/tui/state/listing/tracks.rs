@@ -43,7 +43,7 @@ pub(crate) struct Columns {
 
 impl Columns {
     /// The columns that this time touches.
-    pub(super) fn between(self, from_s: f64, to_s: f64) -> Range<usize> {
+    pub(crate) fn between(self, from_s: f64, to_s: f64) -> Range<usize> {
         let place = |at_s: f64| ((at_s - self.from_s) / self.width_s).floor();
         let end = ((place(to_s) + 1.0) as usize).min(self.count);
         (place(from_s) as usize).min(end)..end
@@ -180,8 +180,16 @@ impl Tracks {
 
     /// Whether the row has had anything within these seconds.
     pub(super) fn was_busy(&self, name: &str, within_s: f64) -> bool {
+        self.of(name).is_some_and(|track| self.is_recent(track, within_s))
+    }
+
+    pub(crate) fn was_any_busy(&self, within_s: f64) -> bool {
+        self.is_recent(&self.total, within_s)
+    }
+
+    fn is_recent(&self, track: &Track, within_s: f64) -> bool {
         let now_s = self.total.steps.back().map_or(0.0, |last| last.to_s);
-        self.of(name).is_some_and(|track| track.busy_at_s > 0.0 && now_s - track.busy_at_s < within_s)
+        track.busy_at_s > 0.0 && now_s - track.busy_at_s < within_s
     }
 }
 

@@ -9,7 +9,7 @@ use super::unrecorded::lacks_heartbeats;
 use crate::model::{
     Holder, Lease, LibraryWorker, RosterEntry, Sample, WorkerEvidence, WorkerRow, WorkerStatus,
 };
-use crate::tui::state::{App, Screen};
+use crate::tui::state::App;
 
 /// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -38,12 +38,14 @@ pub struct WorkerLine {
 /// A worker without leases is listed for this many seconds after its last report, or after its library's limit has passed.
 const LISTED_FOR_S: f64 = 300.0;
 
-/// The Overview also has those that signed off, because their graphs show when.
-fn is_listed_without_leases(worker: &RosterEntry, now: DateTime<Utc>, screen: Screen) -> bool {
+/// A worker that left during an incident, or shortly before it, stays until that's over.
+fn is_listed_without_leases(
+    worker: &RosterEntry,
+    now: DateTime<Utc>,
+    incident_since: Option<DateTime<Utc>>,
+) -> bool {
     let limit_s = worker.of_library().map_or(0.0, |row| row.dead_after_s);
-    let is_recent = worker.silent_s(now) <= limit_s + LISTED_FOR_S;
-    let has_signed_off = worker.status.evidence == WorkerEvidence::SignedOff;
-    worker.is_known_by_leases() || is_recent && (!has_signed_off || screen == Screen::Overview)
+    worker.is_known_by_leases() || worker.silent_s(incident_since.unwrap_or(now)) <= limit_s + LISTED_FOR_S
 }
 
 /// A worker's name. A profile's description of a holder is put so that nobody takes it for one.
@@ -62,16 +64,18 @@ pub(crate) fn holder_title(holder: &str) -> String {
 
 /// Sorts dead workers with leases first, latest expiry on top. Next come the other sick workers, the embedded
 /// worker, the rest by name, the holders without one, and processes that run no jobs.
-/// Dead workers without leases come last.
+/// Dead workers without leases come last, with those that signed off.
 pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Vec::new() };
     let holders: HashMap<&str, &Holder> = queue.holders().iter().map(|it| (it.name.as_str(), it)).collect();
     let oldest_leases = oldest_leases(sample);
+    let incident_since =
+        app.problem_lines.first().filter(|worst| !worst.is_quiet()).and_then(|worst| Some(worst.since?.at));
     let mut lines = Vec::new();
     for worker in &queue.roster().workers {
         let name = worker.name.as_str();
         let holder = holders.get(name).copied();
-        if holder.is_none() && !is_listed_without_leases(worker, sample.taken_at, app.screen) {
+        if holder.is_none() && !is_listed_without_leases(worker, sample.taken_at, incident_since) {
             continue;
         }
         let oldest = oldest_leases.get(name);
@@ -98,7 +102,7 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
         (
             Reverse(stuck_until),
             Reverse(app.worker_mark(&w.name)),
-            w.is_dead,
+            w.is_dead || w.status.evidence == WorkerEvidence::SignedOff,
             !w.here,
             w.other_role().is_some(),
             is_unnamed,

@@ -1,6 +1,9 @@
 //! The time that all graphs of a screen show.
 
+use std::ops::Range;
 use std::time::Duration;
+
+use chrono::{DateTime, Utc};
 
 use super::texts::rare_jobs;
 use crate::diagnosis::series::{Column, Curve};
@@ -65,6 +68,19 @@ impl Axis {
     pub(super) fn column_of(self, at_s: f64) -> Option<u16> {
         let back = self.newest() - (at_s / self.step().as_secs_f64()).floor();
         (0.0..f64::from(self.columns)).contains(&back).then(|| self.columns - 1 - back as u16)
+    }
+
+    /// The columns that this time touches. It's by the server's clock.
+    pub(in crate::tui) fn between(
+        self,
+        ui: Ui<'_>,
+        from: DateTime<Utc>,
+        until: DateTime<Utc>,
+    ) -> Range<u16> {
+        let server_now = ui.app.server_now(ui.now);
+        let at_s = |at: DateTime<Utc>| self.now.as_secs_f64() - (server_now - at).as_seconds_f64().max(0.0);
+        let columns = self.columns().between(at_s(from), at_s(until));
+        columns.start as u16..columns.end as u16
     }
 
     /// `None` before pgwake started.

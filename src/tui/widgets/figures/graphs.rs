@@ -165,7 +165,7 @@ fn draw_done(
 }
 
 /// Makes a tall graph dim at its foot and bright at its top. Failures and the line of zero keep their colours.
-fn shade(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+pub(super) fn shade(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     const AT_FOOT: f64 = 0.65;
     let area = area.intersection(buf.area);
     let kept = [Role::Failed, Role::Border].map(|role| ui.style(role).fg);

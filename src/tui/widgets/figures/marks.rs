@@ -9,7 +9,7 @@ use crate::tui::state::events::Tone;
 use crate::tui::{Ui, paint};
 
 /// In a shared column, the action shows.
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, row: Rect, axis: Axis) {
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, row: Rect, axis: Axis) {
     let Some(queue) = ui.app.queue() else { return };
     let now = ui.app.shown_now(ui.now);
     let lines = ui.app.world().log.story().rev();

@@ -3,6 +3,7 @@
 mod axis;
 mod graphs;
 mod heights;
+mod lock_band;
 mod marks;
 pub(in crate::tui) mod row_graphs;
 mod texts;
@@ -18,8 +19,10 @@ use crate::tui::state::{Msg, Screen, Tile};
 use crate::tui::{Role, Ui, paint};
 pub(in crate::tui) use axis::Axis;
 pub(in crate::tui) use heights::{Heights, leading_tile};
+pub(in crate::tui) use marks::draw as draw_marks;
 use texts::Texts;
 pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
+pub(in crate::tui) use time_axis::draw as draw_time_axis;
 
 /// The height of the frame, and of one line for the done jobs and each figure.
 pub(in crate::tui) const SMALLEST: u16 = 8;
@@ -60,6 +63,15 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
         let line = Rect { y, height: 1, ..text };
         draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
         let top = graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
+        if tile != Tile::Reconnects {
+            lock_band::draw(
+                ui,
+                buf,
+                Rect { y, height, ..plot },
+                axis,
+                (tile == Tile::Done).then_some(" locked "),
+            );
+        }
         if let Some(top) = top.filter(|_| height > 1) {
             let caption = caption(ui, tile, &top, line.width);
             paint::draw_text(buf, line.x, y + 1, line.width, &caption, ui.style(Role::Dim));

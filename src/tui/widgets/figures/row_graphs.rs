@@ -1,12 +1,15 @@
 //! The graph of a lease holder, of a type, or of all those that have no line. Each has its own scale.
 
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::axis::Axis;
-use super::graphs::dim;
+use super::graphs::{dim, shade};
+use super::lock_band;
 use crate::model::{Rebuilt, Stretch, TypeStretch};
 use crate::tui::state::{Columns, HeldThen, Load, QueueState, Track, Tracks};
-use crate::tui::widgets::chart::Bar;
+use crate::tui::widgets::chart::{Bar, draw_bars};
 use crate::tui::{Role, Ui};
 
 /// One job more or less isn't a jump over the whole line.
@@ -29,6 +32,12 @@ impl Subject<'_> {
 }
 
 type Loads = Vec<Option<Load>>;
+
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, bars: &[Option<Bar>]) {
+    draw_bars(buf, area, bars, ui.style(Role::Failed));
+    shade(ui, buf, area);
+    lock_band::draw(ui, buf, area, axis, None);
+}
 
 /// The jobs that it held, in the warning's colour while one was stuck.
 pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {

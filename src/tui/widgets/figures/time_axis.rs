@@ -16,7 +16,7 @@ const GAP: usize = 2;
 const NOW: &str = " now";
 
 /// `axis` is the border below the plot. The columns in `rebuilt` get dots, and a legend if there's room.
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, axis: Rect, span: Duration, rebuilt: &[bool]) {
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, axis: Rect, span: Duration, rebuilt: &[bool]) {
     let mut write = |at: usize, text: &str, role| {
         let x = axis.x + at as u16;
         paint::draw_text(buf, x, axis.y, axis.right().saturating_sub(x), text, ui.style(role));

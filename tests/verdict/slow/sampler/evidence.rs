@@ -391,7 +391,7 @@ async fn a_chain_of_lock_waits_shows_the_blocker_of_each_session() {
     // The tree lists root first, then middle, then leaf.
     let screen = look.screen("5");
     let row = |app: &str| {
-        let mut rows = screen.lines().skip_while(|line| !line.starts_with("╭ 5 Sessions"));
+        let mut rows = screen.lines().skip_while(|line| !line.starts_with("├ 5 Sessions"));
         rows.position(|l| l.contains(app)).expect("a row")
     };
     assert!(row("root") < row("middle") && row("middle") < row("leaf"), "{screen}");
