@@ -76,7 +76,7 @@ fn a_prepared_transaction_that_locks_due_jobs_is_named() {
     assert_eq!((d.name, d.is_pending), ("rows-locked", true));
     assert_eq!(
         d.detail,
-        "since 21:21 (10m00s) · prepared transaction order-4711 locked the first 20 jobs 10m ago · \
+        "since 21:21 (10m00s) · prepared transaction order-4711 locked ≥20 waiting jobs 10m ago · \
          40 ready, the oldest for 30.0s"
     );
     assert_ne!(told(2, 600.0).name, "rows-locked", "others can be claimed");

@@ -182,7 +182,7 @@ impl QueueAlerts {
                     alert,
                     fired,
                     at,
-                    title: alert.title_for(judged),
+                    title: judged.title.unwrap_or(alert.title),
                     figure: judged.figure.clone(),
                 });
             }

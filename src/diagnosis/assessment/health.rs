@@ -24,6 +24,8 @@ pub(in crate::diagnosis) enum Answer {
     Idle,
     /// The table doesn't record it, so the queue may be healthy. The text completes "can't see".
     NotRecorded(&'static str),
+    /// A running job shows only as a locked row, so short ones go unseen. That's how such a queue works, and needs no note.
+    OnlyLocks,
     /// pgwake didn't get it, so the queue isn't known to be healthy.
     NotGot {
         what: &'static str,
@@ -64,6 +66,7 @@ impl Answer {
             Self::Idle => None,
             Self::Yes(evidence) | Self::YesBut(evidence) => Some(evidence.clone()),
             Self::NotRecorded(unseen) => Some(format!("can't see {unseen}")),
+            Self::OnlyLocks => Some("a running job shows only as a locked row".to_owned()),
             Self::NotGot { what, why } => Some(format!("{what} couldn't be read: {why}")),
             Self::TooEarly(text) => Some((*text).to_owned()),
         }
@@ -118,7 +121,7 @@ impl Health {
             match answer {
                 Answer::NotGot { .. } | Answer::YesBut(_) => first.extend(answer.text()),
                 Answer::NotRecorded(_) | Answer::TooEarly(_) => unseen.extend(answer.text()),
-                Answer::Yes(_) | Answer::Idle => {}
+                Answer::Yes(_) | Answer::OnlyLocks | Answer::Idle => {}
             }
         }
         [first, self.remarks.clone(), unseen].concat()
@@ -389,9 +392,10 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let running = &sample.counts.running;
     let Some(jobs) = running.current() else {
-        let sees_some = sample.shown_running().value().is_some();
-        let unseen = if sees_some { "all running jobs" } else { "running jobs" };
-        return Answer::without(running, "running jobs", unseen);
+        return match Answer::without(running, "running jobs", "running jobs") {
+            Answer::NotRecorded(_) if sample.shown_running().value().is_some() => Answer::OnlyLocks,
+            answer => answer,
+        };
     };
     if *jobs == 0 {
         return Answer::Idle;

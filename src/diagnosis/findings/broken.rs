@@ -27,7 +27,12 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     match facts.failures().first() {
         Some(worst) if facts.harms().has(Harm::Broken) => {
-            Judged { is_over: failing::are_all_over(facts), ..failing::blame(facts, worst) }
+            let job_type = worst.job_type.filter(|name| !name.is_empty());
+            Judged {
+                is_over: failing::are_all_over(facts),
+                title_with_type: job_type.map(|name| format!("nearly all {name} jobs fail")),
+                ..failing::blame(facts, worst)
+            }
         }
         Some(worst) if worst.weight == Weight::NearlyBroken => {
             Judged { verdict: Verdict::Near, ..Judged::good("nearly") }

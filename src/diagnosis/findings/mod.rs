@@ -44,6 +44,7 @@ pub(super) mod workers_throttled;
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
+use crate::diagnosis::rule::finding::time_until_late;
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict, finding};
 use crate::diagnosis::rule::policy::{Case, Policy};
 use crate::diagnosis::rule::since::{Clues, Since};
@@ -100,7 +101,9 @@ fn case_of_all_waiting(facts: Facts<'_>) -> Case {
     let limits = facts.limits;
     let mut case = Case {
         is_young: work.owed_for_s.is_some_and(|seconds| seconds <= work.wait_limit_s),
-        ripe_in_s: work.owed_for_s.map(|seconds| (work.wait_limit_s - seconds).ceil() as u64),
+        ripe_in_s: work
+            .owed_for_s
+            .and_then(|seconds| time_until_late(Some(seconds), seconds, work.wait_limit_s)),
         is_beyond_broken_for: limits.has_own_broken_for()
             && work.owed_for_s.is_none_or(|seconds| seconds >= limits.broken_for_s),
         ..Case::default()

@@ -6,7 +6,7 @@ use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{Summary, offer_to_end};
 use crate::diagnosis::state::jobs::row_locks::{is_in_time, may_be_lease};
-use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
+use crate::model::{LockedRows, Quality, RowLocker, Trouble, locker_name};
 use crate::text::{ago, counted};
 
 finding! {
@@ -58,11 +58,9 @@ fn judge_rows(facts: Facts<'_>) -> Judged {
     let others = other_suspects(rows, locker);
     // A relay that holds only a few of the rows keeps no other worker from the rest.
     let holds_most = rows.stuck_by().is_some();
-    let rows = match rows.seen {
-        1 => "the first job".to_owned(),
-        seen if seen == locker.rows => format!("the first {seen} jobs"),
-        seen => format!("{} of the first {seen} jobs", locker.rows),
-    };
+    // Only the first jobs in line were looked at.
+    let is_bound = rows.seen == locker.rows && facts.due().is_none_or(|jobs| jobs > rows.seen);
+    let rows = Quality::of_list(is_bound).counted(locker.rows, "waiting job");
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since}{others} · {}", facts.waiting());
     let mut case = case_of_all_waiting(facts);

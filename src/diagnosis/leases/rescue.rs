@@ -24,10 +24,10 @@ pub(in crate::diagnosis) fn about_rescue(facts: Facts<'_>) -> String {
         Some(Rescuer::Claim) => "the next scan of a worker claims the job".to_owned(),
         Some(Rescuer::Maintenance) => {
             let name = ways.rescue.as_ref().and_then(|rescue| rescue.name.as_deref());
-            format!("{} should free it", name.unwrap_or("the library's maintenance"))
+            format!("{} frees such a job", name.unwrap_or("the library's maintenance"))
         }
-        Some(Rescuer::Nobody) => format!("{library} doesn't free it, so it needs a release"),
-        None => format!("pgwake doesn't know whether {library} will free it"),
+        Some(Rescuer::Nobody) => format!("{library} doesn't free such a job, so it needs a release"),
+        None => format!("pgwake doesn't know whether {library} will free such a job"),
     }
 }
 

@@ -338,12 +338,12 @@ impl Finding {
         self.delays_jobs() || matches!(self.kind, Kind::UnservedType | Kind::Unclaimable)
     }
 
-    pub(crate) fn title_for(&self, judged: &Judged) -> &'static str {
-        judged.title.unwrap_or(self.title)
+    pub(crate) fn title_for<'j>(&self, judged: &'j Judged) -> &'j str {
+        judged.title_with_type.as_deref().or(judged.title).unwrap_or(self.title)
     }
 
     /// The title of a ranked finding in the verdict.
-    pub(crate) fn headline_for(&self, judged: &Judged) -> &'static str {
+    pub(crate) fn headline_for<'j>(&self, judged: &'j Judged) -> &'j str {
         judged.title_of_cause.unwrap_or(self.title_for(judged))
     }
 
@@ -406,6 +406,8 @@ pub struct Judged {
     pub title: Option<&'static str>,
     /// Replaces either title in the verdict, so that the title stays while one finding takes over from another.
     pub(in crate::diagnosis) title_of_cause: Option<&'static str>,
+    /// Replaces a title that would speak of all jobs, where those of one type are meant.
+    pub(in crate::diagnosis) title_with_type: Option<String>,
     /// The rows that the evidence points to. Empty unless the verdict is bad.
     pub(crate) culprits: Vec<Culprit>,
     /// The jobs that the problem is about.
@@ -458,6 +460,7 @@ impl Judged {
             advice: None,
             title: None,
             title_of_cause: None,
+            title_with_type: None,
             culprits: Vec::new(),
             set: None,
             gap: None,
@@ -490,7 +493,7 @@ impl Judged {
     #[must_use]
     pub(in crate::diagnosis) fn pending_until_late(mut self, facts: Facts<'_>) -> Self {
         let late = facts.lateness();
-        self.case.ripe_in_s = Some((late.limit_s - late.seconds).ceil() as u64);
+        self.case.ripe_in_s = time_until_late(facts.quiet_s(), late.seconds, late.limit_s);
         self.pending_until(facts.is_any_late())
     }
 
@@ -665,4 +668,15 @@ impl Judged {
     pub(in crate::diagnosis) fn because(self, detail: impl Into<String>) -> Self {
         Self { detail: detail.into(), ..self }
     }
+}
+
+/// Seconds until a wait reaches its limit. That time is certain only if nothing has moved since the wait began.
+pub(in crate::diagnosis) fn time_until_late(
+    still_s: Option<f64>,
+    waited_s: f64,
+    limit_s: f64,
+) -> Option<u64> {
+    const MOMENT_S: f64 = 5.0;
+    let still_s = still_s?;
+    (still_s >= MOMENT_S && still_s + MOMENT_S >= waited_s).then(|| (limit_s - waited_s).ceil() as u64)
 }

@@ -163,6 +163,7 @@ fn check_health(sample: &Sample, tracker: &Watch, problems: &mut Problems) {
         match answer {
             Answer::NotGot { what, why } => problems.add_unknown(format!("{} {what}", sample.queue), why),
             Answer::NotRecorded(unseen) => _ = problems.unseen.insert(unseen),
+            Answer::OnlyLocks => _ = problems.unseen.insert("all running jobs"),
             Answer::TooEarly(_) | Answer::Yes(_) | Answer::YesBut(_) | Answer::Idle => {}
         }
     }

@@ -5,7 +5,7 @@
 //! | state | evidence |
 //! |---|---|
 //! | active | a fresh heartbeat, or a recent claim |
-//! | silent | it has missed two heartbeats, or holds a job while the others have restarted |
+//! | silent | its last heartbeat is two and a half intervals old, or holds a job while the others have restarted |
 //! | gone | its lock or its session is gone, it has signed off, or its limit has passed |
 //! | unknown | nothing is recorded about it, or a lock on the table explains its silence |
 //!

@@ -227,7 +227,7 @@ fn sessions_sql(with_waits: bool, wanted: Wanted<'_>) -> String {
                   coalesce({holds_locks}, false) as holds_locks, coalesce({is_suspect}, false) as is_suspect
            from pg_stat_activity a where a.pid <> pg_backend_pid()
          )
-         select s.pid, {user}, coalesce(nullif(s.application_name, ''), s.backend_type, ''), s.state,
+         select s.pid, {user}, coalesce(nullif(s.application_name, ''), nullif(s.backend_type, 'client backend'), ''), s.state,
                 case when s.wait_event is not null then s.wait_event_type || '/' || s.wait_event end,
                 case when s.state is distinct from 'idle' then extract(epoch from now() - s.xact_start)::float8 end,
                 {query},

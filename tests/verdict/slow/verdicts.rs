@@ -224,7 +224,7 @@ async fn a_lease_is_an_orphan_only_with_proof() {
     scene.expect("worker-gone", "w1 was restarted");
     scene.expect_job(1, "worker-gone", "w1 was restarted");
     scene.configure("[limits.tasks]\nrescue_after = '2m'");
-    scene.expect_job(1, "lease-expired", "Tasks doesn't free it");
+    scene.expect_job(1, "lease-expired", "Tasks doesn't free such a job");
 }
 
 #[tokio::test]

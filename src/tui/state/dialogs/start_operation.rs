@@ -8,7 +8,8 @@ use super::operation_popup::Popup;
 use super::release_lock;
 use super::table_view::Next;
 use crate::model::{
-    Ending, Intent, JobAction, Now, Operation, Preview, Which, WriteNeed, kind_within, session_name,
+    Ending, Intent, JobAction, Now, Operation, Preview, Quality, Which, WriteNeed, kind_within,
+    session_name,
 };
 use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
@@ -198,7 +199,8 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
             if by.is_probable {
                 return "It may have locked due jobs, but their rows don't prove that.".to_owned();
             }
-            format!("It has locked {} of the first {} due jobs, so they can't start.", by.rows, rows.seen)
+            let jobs = Quality::of_list(by.rows == rows.seen).counted(by.rows, "waiting job");
+            format!("It has locked {jobs}, which can't start.")
         }),
         (false, 0) => format!("It blocks {}.", names.join(", ")),
         (false, more) => format!("It blocks {}, and {more} behind them.", names.join(", ")),
