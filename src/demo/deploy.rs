@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crate::queue::Job;
 use crate::worker::{Handler, HandlerError, Practice};
 
-const BROKEN_TYPE: &str = "invoice";
+pub(super) const BROKEN_TYPE: &str = "invoice";
 
 /// All clones have the same version.
 #[derive(Clone, Debug, Default)]

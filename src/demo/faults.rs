@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use chrono::Utc;
 
+use super::deploy::BROKEN_TYPE;
 use super::producers::{Producer, committed};
 use super::workers::{FIRST, SECOND, Workers, crash_publisher};
 use super::{Demo, DemoError, Halt};
@@ -73,7 +74,7 @@ impl Demo {
                 injection.worker = Some(SECOND.to_owned());
                 self.freeze_listener().await
             }
-            Fault::BadDeploy => Ok(self.worker_config.deploy.switch()),
+            Fault::BadDeploy => self.switch_deploy().await,
             Fault::StopScheduler => Ok(self.controls.scheduler.switch()),
             Fault::ListenerDown => self.add_jobs_without_workers().await,
             Fault::HoldQueue
@@ -134,6 +135,20 @@ impl Demo {
                 self.restart(Halt::Immediate, "the server crashed and recovered").await
             }
         }
+    }
+
+    /// A bad deploy meets a batch of jobs. Otherwise the successes of the last minute would hold back the warning for 40 s.
+    async fn switch_deploy(&self) -> Result<String, DemoError> {
+        const SECONDS_OF_JOBS: f64 = 10.0;
+        let deploy = &self.worker_config.deploy;
+        let producer = self.producer().await?;
+        let done = deploy.switch();
+        let jobs = (self.rate() * SECONDS_OF_JOBS).min(1_000.0) as usize;
+        if !deploy.is_bad() || jobs == 0 {
+            return Ok(done);
+        }
+        producer.add_short_jobs_of(BROKEN_TYPE, jobs, self.controls.is_muted()).await?;
+        Ok(format!("{done}; a billing run adds {jobs} of them"))
     }
 
     async fn freeze_listener(&self) -> Result<String, DemoError> {

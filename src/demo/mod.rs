@@ -39,7 +39,7 @@ pub use server::{Halt, Options, Server};
 pub use standby::Standby;
 
 use crate::config;
-use crate::model::{Fault, Sink};
+use crate::model::{Event, Fault, LastHour, Sink};
 use crate::postgres::{self, Conninfo, ConninfoError};
 use crate::queue::QueueError;
 use crate::queue::profile::{Profile, ProfileError};
@@ -140,7 +140,7 @@ impl Demo {
         Self::start_with_past(options, 0.0).await
     }
 
-    /// Starts a demo whose table has had `past_rate` jobs a second for ten minutes.
+    /// Starts a demo whose table has had `past_rate` jobs a second for two minutes.
     pub(crate) async fn start_with_past(options: DemoOptions, past_rate: f64) -> Result<Self, DemoError> {
         let profiles = [Profile::find("jobs")?, Profile::find("outbox")?];
         // `Fault::HoldCommit` configures a nonexistent synchronous standby. Only that fault's session may wait for it.
@@ -154,7 +154,11 @@ impl Demo {
             // Its old runs get the lowest ids, because a dashboard takes the highest for the newest.
             scheduler::Scheduler::add_past(&session).await?;
             if past_rate > 0.0 {
-                past::add(&session, past_rate).await?;
+                let reported = Some(past::add(&session, past_rate).await?);
+                let hour = LastHour { queue: "jobs".to_owned(), reported, ..LastHour::default() };
+                if let Some(sink) = &options.sink {
+                    sink.emit(Event::LastHour(Box::new(hour)));
+                }
             }
         }
 

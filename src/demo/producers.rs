@@ -107,6 +107,19 @@ impl Producer {
         self.add(&self.jobs, &short_jobs(n), muted).await.map(drop)
     }
 
+    pub(super) async fn add_short_jobs_of(
+        &self,
+        job_type: &str,
+        n: usize,
+        muted: bool,
+    ) -> Result<(), DemoError> {
+        let mut jobs = short_jobs(n);
+        for job in &mut jobs {
+            job_type.clone_into(&mut job.job_type);
+        }
+        self.add(&self.jobs, &jobs, muted).await.map(drop)
+    }
+
     /// Adds short jobs that become due after a while, without a wake-up.
     pub(super) async fn add_later(&self, n: usize, after: TimeDelta) -> Result<(), DemoError> {
         let mut jobs = short_jobs(n);

@@ -148,6 +148,9 @@ impl Crash {
 pub(super) const FIRST: &str = "steady-1";
 /// Name of the worker whose LISTEN session can be frozen.
 pub(super) const SECOND: &str = "steady-2";
+const SLOW: &str = "slow-1";
+/// The workers with which the demo begins.
+pub(super) const AT_START: [&str; 4] = [FIRST, SECOND, SLOW, "doomed-1"];
 
 /// The running workers. Dropping this crashes them all: no job is finished or given back.
 pub(super) struct Workers {
@@ -163,7 +166,7 @@ impl Workers {
     pub(super) fn start(config: &WorkerConfig, crashes: bool) -> Self {
         let (stop, stopped) = Stop::new();
         let mut tasks = JoinSet::new();
-        for (name, pace) in [(SECOND, 100), ("slow-1", 400)] {
+        for (name, pace) in [(SECOND, 100), (SLOW, 400)] {
             let run = keep_running(config.clone(), name, pace, Duration::ZERO, stopped.clone());
             tasks.spawn_on(async { _ = run.await }, &config.runtime);
         }

@@ -7,6 +7,7 @@ use pgwake::diagnosis::{FINDINGS, find};
 
 /// The demo's checklists wait for a finding. They're in a lower layer, so they can only spell its name.
 const AWAITED: &str = "Sign::Finding(\"";
+const AWAITED_WARNING: &str = "Sign::Warning(\"";
 /// Workers can be stopped, too, and a drill's promise broken. A fleet counts its critical queues as `broken`.
 const PLAIN_WORDS: [&str; 2] = ["stopped", "broken"];
 
@@ -40,7 +41,7 @@ fn only_its_own_file_spells_the_name_of_a_finding() {
         if path.ends_with("config/ignore.rs") || path.ends_with("config/limits.rs") {
             continue;
         }
-        let code = code.replace(AWAITED, "");
+        let code = code.replace(AWAITED_WARNING, AWAITED).replace(AWAITED, "");
         for finding in FINDINGS {
             let is_own = path.ends_with(format!("findings/{}.rs", finding.name.replace('-', "_")));
             let is_plain_word = PLAIN_WORDS.contains(&finding.name) && !code.contains("Finding")
@@ -79,7 +80,7 @@ fn every_file_of_a_finding_is_in_the_list() {
 #[test]
 fn checklists_wait_for_findings_that_exist() {
     for Source { code, .. } in sources(Path::new("src/model")) {
-        for rest in code.split(AWAITED).skip(1) {
+        for rest in code.replace(AWAITED_WARNING, AWAITED).split(AWAITED).skip(1) {
             let (name, _) = rest.split_once('"').unwrap();
             assert!(find(name).is_some(), "{name}");
         }

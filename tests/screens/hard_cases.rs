@@ -189,7 +189,11 @@ fn send_past(app: &mut App, second: u64, ends: Vec<TypeStretch>) {
         ..Rebuilt::default()
     };
     let rebuilt = Reading::exact(past, quiet(second).taken_at);
-    send(app, second as f64, Event::LastHour(Box::new(LastHour { queue: "jobs".to_owned(), rebuilt })));
+    send(
+        app,
+        second as f64,
+        Event::LastHour(Box::new(LastHour { queue: "jobs".to_owned(), rebuilt, reported: None })),
+    );
 }
 
 #[test]

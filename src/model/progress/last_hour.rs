@@ -9,6 +9,26 @@ use crate::model::{JobAction, Reading};
 pub struct LastHour {
     pub queue: String,
     pub rebuilt: Reading<Rebuilt>,
+    /// It comes in an event of its own, before the first sample.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reported: Option<ReportedPast>,
+}
+
+/// What workers would have reported before pgwake looked. No table records that, but the demo makes it up with its jobs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ReportedPast {
+    pub(crate) began: DateTime<Utc>,
+    pub(crate) workers: Vec<String>,
+    /// The oldest first.
+    pub(crate) seconds: Vec<ReportedSecond>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ReportedSecond {
+    /// The leases of each worker.
+    pub held: Vec<u16>,
+    /// All of them got a job.
+    pub has_claims: bool,
 }
 
 /// Times that are called `…_s` are seconds before the moment of the [`Reading`] that holds them.

@@ -44,6 +44,8 @@ pub struct Injection {
 pub(crate) enum Sign {
     /// The finding with this name applies.
     Finding(&'static str),
+    /// That finding applies, and is no longer pending.
+    Warning(&'static str),
     NoProblem,
     Undone,
     OwnSessionLost,
@@ -131,7 +133,7 @@ impl Injection {
         let shrinks = then(Sign::NotificationsGone, "you end its session in Sessions, and they are gone");
         match self.fault {
             Fault::BadDeploy => vec![
-                see(Sign::Finding("failing"), "pgwake names the type that fails, and its error"),
+                see(Sign::Warning("failing"), "pgwake warns of the type that fails, and names its error"),
                 then(Sign::Undone, "you choose the fault again, which rolls the deploy back"),
                 then(Sign::NoProblem, "jobs succeed again; if any stay failed, the top row offers a retry"),
             ],

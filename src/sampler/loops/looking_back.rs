@@ -76,7 +76,7 @@ pub(super) async fn read_last_hour(session: &Session, queue: &Queue) -> LastHour
         Ok(now) => reading(read, now),
         Err(e) => Reading::unknown(e.trouble()),
     };
-    LastHour { queue: queue.name().to_owned(), rebuilt }
+    LastHour { queue: queue.name().to_owned(), rebuilt, reported: None }
 }
 
 async fn rebuild(session: &Session, queue: &Queue) -> Result<Rebuilt, Error> {

@@ -78,8 +78,12 @@ pub(in crate::tui) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) {
             line.queue.as_ref().is_none_or(|name| ui.app.queue().is_some_and(|it| it.name == *name));
         is_own && line.tone != Tone::Good && firing.iter().any(|alert| line.alert == Some(alert.name))
     };
+    // The demo's panel says what its fault has done.
+    let guide_since = ui.app.world().guide.as_ref().map(|(_, since)| *since);
+    let is_in_guide = |line: &&Line| line.is_fault && guide_since.is_some_and(|since| line.at >= since);
+    let story = ui.app.world().log.story();
     let newest =
-        ui.app.world().log.story().filter(|line| !line.is_routine && !is_in_verdict(line)).take(height);
+        story.filter(|line| !line.is_routine && !is_in_verdict(line) && !is_in_guide(line)).take(height);
     let lines: Vec<(&Line, Vec<String>)> =
         newest.map(|l| (l, paint::wrap(l.on_screen(), cells(l)))).collect();
     // at most two rows per event, unless everything fits; the Events screen has the full text

@@ -290,8 +290,7 @@ fn count_cell(
     let jobs = found.unwrap_or(0);
     let role = match state {
         _ if jobs == 0 || is_old => Role::Dim,
-        JobState::Failed => Role::Warn,
-        JobState::Running if ui.app.has_stuck_job(&line.job_type) => Role::Warn,
+        JobState::Failed if ui.app.type_mark(&line.job_type).is_some() => Role::Warn,
         _ => Role::Text,
     };
     let mut text = with_quality(quality, &quality.digits(jobs));

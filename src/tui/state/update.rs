@@ -254,7 +254,8 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
             }
         }
         ActionEvent::Ended(ended) if !is_shown => note_result(app, ended, now),
-        ActionEvent::FaultDone { text } => notice(app, text.clone(), now),
+        // The fault's panel has the same words.
+        ActionEvent::FaultDone { text } if app.world.guide.is_none() => notice(app, text.clone(), now),
         _ => {}
     }
 }

@@ -199,6 +199,9 @@ impl Checklist {
         match sign {
             Sign::ScheduleOverdue => is_any_overdue,
             Sign::SchedulesOnTime => !assessment.schedules.is_empty() && !is_any_overdue,
+            Sign::Warning(name) => problems.iter().any(|(finding, judged)| {
+                finding.name == name && judged.verdict == Verdict::Bad && !judged.is_pending()
+            }),
             Sign::Finding(name) => problems
                 .iter()
                 .any(|(finding, judged)| finding.name == name && judged.verdict == Verdict::Bad),

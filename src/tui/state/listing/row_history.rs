@@ -8,13 +8,15 @@ use super::lease_spans::LeaseSpans;
 use super::tracks::{Load, RowLoad, Tracks};
 use super::type_rates::{TypeRates, fresh_attempts};
 use crate::diagnosis::Assessment;
-use crate::model::{Attempts, Backlog, Holder, Roster, Sample};
+use crate::model::{Attempts, Backlog, Holder, Now, ReportedPast, Roster, Sample};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RowHistory {
     /// The jobs that each worker held.
     pub holders: Tracks,
     pub leases: LeaseSpans,
+    /// The claim success before the first sample, if workers have reported it.
+    pub earlier_claims: Tracks,
     /// Attempts per second. Where successes leave no trace, the running jobs take their place.
     pub types: Tracks,
     pub failing: FailingSpans,
@@ -33,6 +35,21 @@ pub(in crate::tui::state) struct Look<'a> {
 }
 
 impl RowHistory {
+    pub(in crate::tui::state) fn add_reported(&mut self, past: &ReportedPast, now: Now) {
+        /// The last second lasts until the first sample.
+        const LASTS_S: f64 = 5.0;
+        let began_s = now.mono.as_secs_f64() - (now.wall - past.began).as_seconds_f64();
+        fn row(name: &str, usual: f32) -> RowLoad<'_> {
+            RowLoad { name, load: Load { usual, bad: 0.0 }, is_sick: false }
+        }
+        for (at, second) in past.seconds.iter().enumerate() {
+            let held =
+                past.workers.iter().zip(&second.held).map(|(name, jobs)| row(name, f32::from(*jobs)));
+            self.holders.push(&Vec::from_iter(held), began_s + at as f64, LASTS_S);
+            self.earlier_claims.push(&[row("", second.has_claims.into())], began_s + at as f64, LASTS_S);
+        }
+    }
+
     pub(in crate::tui::state) fn note(&mut self, look: Look<'_>, at: Duration) {
         let lasts_s = Duration::from_millis(look.sample.cost.effective_ms.max(200)).as_secs_f64() * 2.5;
         if let Some(holders) = look.sample.shown_holders().current() {

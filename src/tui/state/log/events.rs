@@ -47,6 +47,8 @@ pub struct Line {
     pub(in crate::tui::state) is_by_other: bool,
     /// Whether it's the result of an operation. One that stopped halfway has changed jobs, too.
     pub(in crate::tui::state) is_operation: bool,
+    /// Whether it says what a fault of the demo has done.
+    pub(crate) is_fault: bool,
     fold: Option<Fold>,
     /// Whether it's about what pgwake does by itself, and no event of the queue.
     pub(in crate::tui) is_routine: bool,
@@ -242,6 +244,7 @@ impl Log {
                 job,
                 is_by_other: false,
                 is_operation: false,
+                is_fault: false,
                 fold,
             },
         );
@@ -351,6 +354,7 @@ impl Log {
             self.under_way = None;
         }
         let line = self.add_at(self.lines.len(), now, tone, text);
+        line.is_fault = matches!(event, ActionEvent::FaultDone { .. });
         line.is_operation = matches!(event, ActionEvent::Ended(_));
         if let ActionEvent::Ended(ended) = event
             && !ended.queue.is_empty()

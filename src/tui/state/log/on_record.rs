@@ -41,13 +41,17 @@ fn log_all(
     }
 }
 
-pub(in crate::tui::state) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
+pub(in crate::tui::state) fn on_last_hour(app: &mut App, hour: LastHour, now: Now) {
+    let LastHour { queue, rebuilt, reported } = hour;
+    if let Some(past) = &reported {
+        return app.world.queue_or_insert(&queue).row_history.add_reported(past, now);
+    }
     if let Some(text) = describe_past(&rebuilt) {
         app.world.log.insert(now, Tone::Info, format!("{queue}: {text}")).is_routine = true;
     }
     let read_at = rebuilt.at().unwrap_or(now.wall);
     log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
-    app.world.add_last_hour(LastHour { queue, rebuilt }, now.mono);
+    app.world.add_last_hour(LastHour { queue, rebuilt, reported }, now.mono);
 }
 
 pub(in crate::tui::state) fn log_changes(

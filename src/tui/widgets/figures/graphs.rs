@@ -79,6 +79,11 @@ pub(super) fn draw(
         }
     };
     let mut columns = axis.read(ui, graph.curve);
+    if graph.curve == Curve::ClaimSuccess {
+        for (column, earlier) in columns.iter_mut().zip(earlier_claims(ui, axis)) {
+            column.value = column.value.or(earlier);
+        }
+    }
     let was_sick = match tile {
         Tile::Leases => add_held_leases(ui, axis, &mut columns),
         Tile::Queue | Tile::Oldest => late_before_start(ui, axis),
@@ -105,6 +110,12 @@ pub(super) fn draw(
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
     shade(ui, buf, area);
     values.iter().any(Option::is_some).then(|| (graph.label)(top))
+}
+
+/// For each column, what workers have reported of the time before the first sample.
+fn earlier_claims(ui: Ui<'_>, axis: Axis) -> Vec<Option<f64>> {
+    let loads = ui.app.queue().map(|queue| queue.row_history.earlier_claims.total.read(axis.columns()));
+    loads.into_iter().flatten().map(|load| Some(load?.usual.into())).collect()
 }
 
 /// Draws each lease back to its start. Returns whether one was stuck in each column.
@@ -197,8 +208,9 @@ fn draw_reconnects(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) {
     if queue.reconnects.total() == 0 && !sample.watches_reconnects() {
         return;
     }
-    for (x, column) in (area.x..).zip(axis.read(ui, Curve::Ready)) {
-        if column.value.is_some() && !column.is_rebuilt {
+    for ((x, column), earlier) in (area.x..).zip(axis.read(ui, Curve::Ready)).zip(earlier_claims(ui, axis))
+    {
+        if column.value.is_some() && !column.is_rebuilt || earlier.is_some() {
             paint::draw_text(buf, x, area.y, 1, "·", ui.style(Role::Dim));
         }
     }
