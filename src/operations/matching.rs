@@ -5,6 +5,7 @@ use chrono::{DateTime, Utc};
 use super::batches::NAMED;
 use super::caveats::sentence;
 use super::one_job::Scene;
+use super::type_names::{ask_for_full_name, types_shortened_to};
 use super::{careful_retry, caveats, examples, ids, near_misses};
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
 use crate::postgres::{Error, Session};
@@ -129,22 +130,9 @@ async fn nearest_type(
     if names.clone().any(|name| name == wanted) {
         return None;
     }
-    let full_names =
-        Vec::from_iter(names.clone().filter(|name| is_short_for(wanted, name)).take(NAMED).map(clean));
-    if full_names.is_empty() {
-        return Some(did_you_mean(wanted, names));
-    }
-    Some(format!("; give the type's full name: {}", full_names.join(" or ")))
-}
-
-/// Whether the screen may show `name` as `short`: without its module, its named queue, or both.
-fn is_short_for(short: &str, name: &str) -> bool {
-    let is_end_of = |end: &str, whole: &str| {
-        whole.strip_suffix(end).is_some_and(|path| path.ends_with(['/', '.', ':', '\\']))
-    };
-    match (short.split_once('/'), name.split_once('/')) {
-        (Some((queue, end)), Some((own_queue, kind))) if queue == own_queue => is_end_of(end, kind),
-        _ => is_end_of(short, name),
+    match types_shortened_to(session, std::slice::from_ref(queue), wanted).await.as_slice() {
+        [] => Some(did_you_mean(wanted, names)),
+        types => Some(format!("; {}", ask_for_full_name(types))),
     }
 }
 
@@ -186,20 +174,4 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
         text += &format!(", {range}");
     }
     text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_short_for;
-
-    #[test]
-    fn a_short_name_is_made_of_whole_parts() {
-        let name = "mailers/Shop.Workers.SendReceipt";
-        for short in ["SendReceipt", "mailers/SendReceipt", "Shop.Workers.SendReceipt"] {
-            assert!(is_short_for(short, name), "{short}");
-        }
-        for other in ["Receipt", "default/SendReceipt", "mailers", ""] {
-            assert!(!is_short_for(other, name), "{other}");
-        }
-    }
 }

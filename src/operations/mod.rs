@@ -18,6 +18,7 @@ mod one_job;
 mod pauses;
 mod release;
 mod sessions;
+pub(crate) mod type_names;
 mod undo;
 mod undo_file;
 

@@ -10,6 +10,7 @@ use super::same_ids::ensure_unambiguous;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
 use crate::model::{JobMatch, JobRow, JobState, Moment, SearchProgress};
+use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, Reach, SearchLimits, server_now};
 use crate::search::{TimeRange, parse_moment, parse_search};
@@ -93,8 +94,16 @@ pub(super) async fn run(
     let now = server_now(&session).await?;
     let query = args.find.as_deref().map(|text| parse_search(text, now)).transpose();
     let query = query.map_err(|why| Failure::usage(format!("job: --find: {why}")))?;
+    let full_types = match &args.choice.job_type {
+        Some(wanted) => Box::pin(types_shortened_to(&session, &queues, wanted)).await,
+        None => Vec::new(),
+    };
     let chosen = |queue: &Queue| {
-        find::narrowed(chosen_by_options(queue, args), &query.clone().unwrap_or_default(), now)
+        let mut only = chosen_by_options(queue, args);
+        if let [of] = full_types.as_slice() {
+            only = only.of_type(of);
+        }
+        find::narrowed(only, &query.clone().unwrap_or_default(), now)
     };
     for queue in &queues {
         match Box::pin(search(&session, queue, args, &chosen(queue), now)).await {
@@ -118,7 +127,9 @@ pub(super) async fn run(
     }
     let mut advice = Vec::new();
     if all.iter().all(|listed| listed.jobs.is_empty()) && unread.is_empty() {
-        if query.is_some() {
+        if full_types.len() > 1 {
+            advice.push(ask_for_full_name(&full_types));
+        } else if query.is_some() {
             for listed in &all {
                 advice
                     .extend(listed.unknown_fields.iter().map(|doubt| format!("{}: {doubt}", listed.queue)));

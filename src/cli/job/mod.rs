@@ -21,6 +21,7 @@ use super::{Connect, Failure, Options, Outcome, print, print_warnings};
 use crate::diagnosis::views::why_job_waits::{Why, explain, explain_unread, history};
 use crate::export::types;
 use crate::model::{Holder, JobAction, JobDetail, JobFacts, JobState, Trouble};
+use crate::operations::type_names::{ask_for_full_name, is_short_for};
 use crate::postgres::Error;
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
 
@@ -113,6 +114,10 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
         }
         (None, Some(job)) => match show(connect, crate::operations::plain_id(&job), payload, json).await? {
             Shown::Job => Ok(()),
+            Shown::ShortFor(full_name) => match show(connect, &full_name, payload, json).await? {
+                Shown::Nothing(why) => Err(Failure::failed(why)),
+                Shown::Job | Shown::ShortFor(_) => Ok(()),
+            },
             Shown::Nothing(_) if job == "list" => list(None).await,
             Shown::Nothing(_) if job == "types" => list_types(connect, None, json).await,
             Shown::Nothing(why) => Err(Failure::failed(why)),
@@ -133,6 +138,8 @@ struct Fix {
 
 enum Shown {
     Job,
+    /// Nothing has exactly that name, which is short for this type.
+    ShortFor(String),
     Nothing(String),
 }
 
@@ -208,6 +215,22 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let backlogs = samples.iter().filter_map(|sample| watch.facts(sample).backlog);
         let lists = backlogs.flat_map(|b| [&b.ready, &b.scheduled, &b.running, &b.failed, &b.done]);
         let types = lists.filter_map(|list| list.value()).flat_map(|list| &list.types);
+        let mut full_types =
+            Vec::from_iter(types.clone().filter(|of| is_short_for(wanted, &of.job_type)).cloned());
+        full_types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
+        full_types.dedup_by(|a, b| a.job_type == b.job_type);
+        let is_exact = types.clone().any(|of| of.job_type == wanted) || ["list", "types"].contains(&wanted);
+        match full_types.as_slice() {
+            _ if is_exact || !unread.is_empty() => {}
+            [] => {}
+            [only] => return Ok(Shown::ShortFor(only.job_type.clone())),
+            several => {
+                return Ok(Shown::Nothing(format!(
+                    "{name} fits several types; {}",
+                    ask_for_full_name(several)
+                )));
+            }
+        }
         let commands = Below::augment_subcommands(clap::Command::new("job"));
         let commands = commands.get_subcommands().map(clap::Command::get_name);
         let mut near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));

@@ -1,0 +1,73 @@
+//! The screen may show a type without its module and its named queue. Which types does such a short name stand for?
+
+use crate::model::{JobState, TypeCount};
+use crate::postgres::Session;
+use crate::queue::Queue;
+use crate::text::clean;
+
+/// The types of this many jobs of each state are looked at.
+const MOST_READ: i64 = 10_000;
+const MOST_NAMED: usize = 5;
+
+/// The types whose short name is `wanted`. There are none if a type or a named queue has exactly that name, or may have.
+pub(crate) async fn types_shortened_to(
+    session: &Session,
+    queues: &[Queue],
+    wanted: &str,
+) -> Vec<TypeCount> {
+    let mut found: Vec<TypeCount> = Vec::new();
+    for queue in queues {
+        if !matches!(queue.find_id(session, wanted).await, Ok(None)) {
+            return Vec::new();
+        }
+        for state in JobState::ALL {
+            let types = queue.by_type(session, state, MOST_READ).await.map(|it| it.types);
+            for of in types.unwrap_or_default() {
+                if of.job_type == wanted || of.named_queue.as_deref() == Some(wanted) {
+                    return Vec::new();
+                }
+                if is_short_for(wanted, &of.job_type)
+                    && found.iter().all(|known| known.job_type != of.job_type)
+                {
+                    found.push(of);
+                }
+            }
+        }
+    }
+    found.sort_by(|a, b| a.job_type.cmp(&b.job_type));
+    found
+}
+
+/// `give the type's full name: shop.tasks.send or shop.mail.send`.
+pub(crate) fn ask_for_full_name(types: &[TypeCount]) -> String {
+    let names = Vec::from_iter(types.iter().take(MOST_NAMED).map(|of| clean(&of.job_type)));
+    let more = if types.len() > MOST_NAMED { ", or another" } else { "" };
+    format!("give the type's full name: {}{more}", names.join(" or "))
+}
+
+/// Whether the screen may show `name` as `short`: without its module, its named queue, or both.
+pub(crate) fn is_short_for(short: &str, name: &str) -> bool {
+    let is_end_of = |end: &str, whole: &str| {
+        whole.strip_suffix(end).is_some_and(|path| path.ends_with(['/', '.', ':', '\\']))
+    };
+    match (short.split_once('/'), name.split_once('/')) {
+        (Some((queue, end)), Some((own_queue, kind))) if queue == own_queue => is_end_of(end, kind),
+        _ => is_end_of(short, name),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_short_for;
+
+    #[test]
+    fn a_short_name_is_made_of_whole_parts() {
+        let name = "mailers/Shop.Workers.SendReceipt";
+        for short in ["SendReceipt", "mailers/SendReceipt", "Shop.Workers.SendReceipt"] {
+            assert!(is_short_for(short, name), "{short}");
+        }
+        for other in ["Receipt", "default/SendReceipt", "mailers", ""] {
+            assert!(!is_short_for(other, name), "{other}");
+        }
+    }
+}
