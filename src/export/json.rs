@@ -72,7 +72,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
             Source::Jobs(read) => read(s).map(reading).unwrap_or_default(),
             Source::Count(read) | Source::Reconnects(read) => reading(&read(s)),
             Source::Seconds(read) | Source::Milliseconds(read) | Source::Share(read) => reading(&read(s)),
-            Source::Rate(read, _) => reading(&read(s)),
+            Source::Rate(read) => reading(&read(s)),
         };
     }
     let leases = &assessment.stuck_leases.counts;

@@ -1,6 +1,7 @@
 //! Output for people and programs outside the screen: text, JSON, the worker's log, and metrics over HTTP.
 
 pub mod doctor;
+mod figure;
 pub(crate) mod fleet;
 pub(crate) mod happenings;
 pub mod http;
@@ -10,6 +11,7 @@ mod log;
 pub mod metrics;
 mod old_keys;
 pub(crate) mod report;
+mod status_figures;
 mod text;
 pub(crate) mod types;
 

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 
+use super::figure::figure;
 use super::happenings::{self, describe_audited, describe_past, describe_pause};
-use super::text::{DATE_AND_TIME, figure, since_text, time_text};
+use super::text::{DATE_AND_TIME, since_text, time_text};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, Level, Problem, Stage, Watch, is_server_wide};

@@ -5,13 +5,14 @@ use std::fmt::Write;
 
 use chrono::{DateTime, Utc};
 
+use super::figure::figure;
 use super::log::reconnect_text;
+use super::status_figures;
 use super::types::table;
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::figures::{CLAIM_SUCCESS, RECOVERY, Row, Source, TABLE};
-use crate::diagnosis::{ShownFacts, Since, Verdict, Verdicts, Watch, is_server_wide};
-use crate::model::{Lease, Reading, RowLocks, Sample, Server, Trouble, WorkerRow};
-use crate::text::{age, ago, count, counted, fit, percent, rate};
+use crate::diagnosis::{ShownFacts, Since, Timing, Verdict, Verdicts, Watch, is_server_wide};
+use crate::model::{Lease, RowLocks, Sample, Server, WorkerRow};
+use crate::text::{age, ago, counted};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
 
@@ -25,22 +26,6 @@ pub(super) fn time_text(at: DateTime<Utc>, now: DateTime<Utc>) -> String {
     at.format(format).to_string()
 }
 
-/// A figure with its quality: `1,204`, `>=10,000`, `~412/s`, `- (no privilege)`.
-pub(super) fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
-    let Some(value) = r.value() else {
-        return match r.trouble() {
-            Some(why) => format!("- ({why})"),
-            None => "-".to_owned(),
-        };
-    };
-    let shown = show(value);
-    let mark = r.quality().mark_of(&shown).replace('≥', ">=");
-    match r.trouble() {
-        None => format!("{mark}{shown}"),
-        Some(why) => format!("{mark}{shown} (old: {why})"),
-    }
-}
-
 pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
     let mut out = String::new();
     let role = server.role.word();
@@ -50,6 +35,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
     for unread in server.describe_unread() {
         let _ = writeln!(out, "! {unread}");
     }
+    let mut notes = BTreeSet::new();
     for (at, s) in samples.iter().enumerate() {
         for worker in s.workers.value().into_iter().flatten().filter(|worker| worker.are_types_cut()) {
             let _ = writeln!(
@@ -64,103 +50,41 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         let guessed = if is_guessed { " (guessed, watching only)" } else { "" };
         let pending = if found.is_pending { " (pending)" } else { "" };
         let _ = writeln!(out, "\n{}{guessed}: {}{pending}", s.queue, found.headline.to_uppercase());
-        for line in verdict_lines(&found) {
+        let schedules = &tracker.assessment(s).schedules;
+        let first_note =
+            schedules.iter().find(|of| of.timing == Timing::Absent).map(|of| of.remark(s.taken_at));
+        for line in verdict_lines(&found, first_note.as_deref()) {
             let _ = writeln!(out, "  {line}");
         }
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
-        let mut figures: Vec<(&str, String)> = Vec::new();
-        let mut lacking = Lacking::default();
-        for row in TABLE.iter().filter(|row| row.source.applies(s)) {
-            let Some(label) = row.label else { continue };
-            match why_unavailable(row, s, tracker) {
-                Some(why) => lacking.add(label, why),
-                None => figures.push((label, value_text(row, s, tracker))),
-            }
-        }
-        for line in figures.chunks(2) {
-            let Some(((label, value), others)) = line.split_last() else { continue };
-            for (label, value) in others {
-                let _ = write!(out, "  {} {}", fit(label, 13), fit(value, 22));
-            }
-            let _ = writeln!(out, "  {} {value}", fit(label, 13));
-        }
-        if let Some(line) = lacking.line() {
-            let _ = writeln!(out, "  {line}");
-        }
-        list_clients(&mut out, s);
+        out += &status_figures::figures(s, tracker);
+        list_reconnects(&mut out, s);
         if let Some(gap) = s.activity.attempts.current().and_then(|attempts| attempts.gap.as_ref()) {
             let _ = writeln!(out, "  finished jobs aren't read: {gap}");
         }
         list_findings(&mut out, &tracker.assessment(s).verdicts, &found, at == 0);
         let rows = tracker.problem_rows(s);
-        for row in rows.iter().filter(|row| row.summary.failed_jobs > 0) {
+        // Failures that go on are among the findings.
+        for row in rows.iter().filter(|row| row.summary.failed_jobs > 0 && row.is_quiet()) {
             let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);
         }
-        for advice in BTreeSet::from_iter(rows.iter().filter_map(|row| row.advice())) {
-            let _ = writeln!(out, "  note: {advice}");
+        for advice in rows.iter().filter_map(|row| row.advice()) {
+            if notes.insert(advice.to_string()) {
+                let _ = writeln!(out, "  note: {advice}");
+            }
         }
-        out += &super::types::remarks(&tracker.assessment(s).schedules, s);
+        out += &super::types::remarks(schedules, s);
+        out += &status_figures::types(s, tracker);
     }
     out
 }
 
-/// The figures that a queue can't have, by their reason.
-#[derive(Default)]
-struct Lacking(Vec<SameReason>);
-
-struct SameReason {
-    labels: Vec<&'static str>,
-    why: String,
-}
-
-impl Lacking {
-    fn add(&mut self, label: &'static str, why: String) {
-        match self.0.iter_mut().find(|group| group.why == why) {
-            Some(group) => group.labels.push(label),
-            None => self.0.push(SameReason { labels: vec![label], why }),
-        }
-    }
-
-    fn line(&self) -> Option<String> {
-        let groups = Vec::from_iter(
-            self.0.iter().map(|group| format!("{} ({})", group.labels.join(", "), group.why)),
-        );
-        (!groups.is_empty()).then(|| format!("not available: {}", groups.join("; ")))
-    }
-}
-
-/// Why the queue can't have this figure. One whose read has failed keeps its place.
-fn why_unavailable(row: &Row, s: &Sample, tracker: &Watch) -> Option<String> {
-    const ONLY_OWN_WORKERS: &str = "reported only by pgwake's own workers";
-    fn why<T>(reading: &Reading<T>) -> Option<String> {
-        match reading.trouble() {
-            Some(Trouble::NotApplicable(why)) if reading.value().is_none() => Some(why.clone()),
-            _ => None,
-        }
-    }
-    let own = match row.source {
-        Source::Jobs(read) => why(read(s)?),
-        Source::Count(read) => why(&read(s)),
-        Source::Reconnects(read) => why(&read(s))
-            .filter(|_| tracker.queue(&s.queue).is_none_or(|queue| queue.reconnects.total() == 0)),
-        Source::Seconds(read) | Source::Milliseconds(read) | Source::Share(read) => why(&read(s)),
-        Source::Rate(read, _) => why(&read(s)),
-    }?;
-    let estimate = &s.clients.claim_success;
-    match row.key {
-        Some(CLAIM_SUCCESS) if estimate.is_current() => None,
-        Some(CLAIM_SUCCESS) if s.ways.is_foreign => {
-            Some(why(estimate).unwrap_or_else(|| "needs a longer look, as the dashboard has".to_owned()))
-        }
-        Some(RECOVERY) if s.ways.is_foreign => Some(ONLY_OWN_WORKERS.to_owned()),
-        _ => Some(own),
-    }
-}
-
-/// The words of the dashboard, and below them the rest of the evidence.
-fn verdict_lines(found: &Diagnosis) -> Vec<String> {
-    let rest = ShownFacts::of(&found.brief).rest_of(&found.detail);
+/// The words of the dashboard, and below them the rest of the evidence. What a note says further down is left out.
+fn verdict_lines(found: &Diagnosis, note: Option<&str>) -> Vec<String> {
+    let mut facts = ShownFacts::of(&found.brief).new_in(&found.detail);
+    facts.retain(|fact| note.is_none_or(|note| !fact.starts_with(note)));
+    let rest = facts.join(" · ");
     let mut lines = vec![found.brief.clone()];
     if !rest.is_empty() {
         lines.push(format!("evidence: {rest}"));
@@ -168,56 +92,8 @@ fn verdict_lines(found: &Diagnosis) -> Vec<String> {
     lines
 }
 
-fn value_text(row: &Row, s: &Sample, tracker: &Watch) -> String {
-    let or_none = |reading: Reading<Option<f64>>, text: fn(f64) -> String| {
-        figure(&reading, |value| value.map_or_else(|| row.none.to_owned(), text))
-    };
-    if row.key == Some("claim_success_rate")
-        && !s.vitals.claim_success.is_current()
-        && let Some(share) = s.clients.claim_success.current()
-    {
-        let share = share.map_or_else(|| "no claims".to_owned(), |share| format!("~{}", percent(share)));
-        return format!("{share} (from pg_stat_statements)");
-    }
-    match row.source {
-        Source::Jobs(read) => {
-            read(s).map(|jobs| figure(jobs, |n| jobs.quality().digits(*n))).unwrap_or_default()
-        }
-        Source::Count(read) => figure(&read(s), |n| count(u64::try_from(*n).unwrap_or(0))),
-        Source::Reconnects(_) => reconnects_text(s, tracker),
-        Source::Seconds(read) => or_none(read(s), age),
-        Source::Milliseconds(read) => or_none(read(s), |ms| age(ms / 1e3)),
-        Source::Share(read) => or_none(read(s), percent),
-        Source::Rate(read, curve) => figure(&read(s), |last| rate(tracker.rate(s, curve).unwrap_or(*last))),
-    }
-}
-
-fn reconnects_text(s: &Sample, tracker: &Watch) -> String {
-    let total = tracker.queue(&s.queue).map_or(0, |queue| queue.reconnects.total());
-    let reported = figure(&s.vitals.reconnects, |n| count(u64::try_from(*n).unwrap_or(0)));
-    if total == 0 {
-        return reported;
-    }
-    let of_workers = if s.vitals.reconnects.exact_value().is_some() {
-        format!("; workers report {reported}")
-    } else {
-        String::new()
-    };
-    let is_uncertain = tracker.queue(&s.queue).is_some_and(|queue| queue.reconnects.uncertain > 0);
-    let mark = if is_uncertain { "~" } else { "" };
-    format!("{mark}{} since pgwake started{of_workers}", count(total))
-}
-
-/// Lists what stands in for claim success if workers don't report, and the newest reconnects.
-fn list_clients(out: &mut String, s: &Sample) {
+fn list_reconnects(out: &mut String, s: &Sample) {
     const RECONNECTS: usize = 5;
-    let claims = &s.clients.claims;
-    if claims.is_current() {
-        let per_second = figure(claims, |c| format!("{:.1}", c.per_second));
-        let jobs = claims.current().and_then(|c| c.jobs_per_claim);
-        let jobs = jobs.map_or_else(|| "-".to_owned(), |jobs| format!("~{jobs:.1}"));
-        let _ = writeln!(out, "  claims per second {}  jobs per claim {jobs}", fit(&per_second, 18));
-    }
     let all = &s.clients.reconnects;
     let left_out = all.len().saturating_sub(RECONNECTS);
     if left_out > 0 {
@@ -305,20 +181,4 @@ fn lease_row(lease: &Lease, s: &Sample) -> Vec<String> {
         held,
         expiry,
     ]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn figures_show_their_quality() {
-        let at = DateTime::UNIX_EPOCH;
-        let show = |r: &Reading<u64>| figure(r, |n| count(*n));
-        assert_eq!(show(&Reading::exact(1204, at)), "1,204");
-        assert_eq!(show(&Reading::at_least(10_000, at)), ">=10,000");
-        assert_eq!(show(&Reading::unknown(Trouble::NoPrivilege)), "- (no privilege)");
-        let old = Reading::unknown(Trouble::TimedOut).or_last(&Reading::exact(7, at));
-        assert_eq!(show(&old), "7 (old: timed out)");
-    }
 }

@@ -2,7 +2,6 @@
 
 use crate::config::Thresholds;
 use crate::diagnosis::Range;
-use crate::diagnosis::series::Curve;
 use crate::model::{Quality, Reading, Sample, text_enum};
 
 /// A figure as `check` has it.
@@ -53,13 +52,13 @@ pub(crate) enum Source {
     /// From 0 to 1.
     Share(Field<Option<f64>>),
     /// The text prefers the mean of the curve.
-    Rate(Field<f64>, Curve),
+    Rate(Field<f64>),
 }
 
 impl Source {
     pub(super) const fn unit(self) -> Unit {
         match self {
-            Self::Jobs(_) | Self::Count(_) | Self::Reconnects(_) | Self::Rate(..) => Unit::Count,
+            Self::Jobs(_) | Self::Count(_) | Self::Reconnects(_) | Self::Rate(_) => Unit::Count,
             Self::Seconds(_) => Unit::Seconds,
             Self::Milliseconds(_) => Unit::Milliseconds,
             Self::Share(_) => Unit::Percent,
@@ -77,7 +76,7 @@ impl Source {
             }
             Self::Count(read) | Self::Reconnects(read) => read(sample).map(|count| Some(*count as f64)),
             Self::Seconds(read) | Self::Milliseconds(read) | Self::Share(read) => read(sample),
-            Self::Rate(read, _) => read(sample).map(|rate| Some(*rate)),
+            Self::Rate(read) => read(sample).map(|rate| Some(*rate)),
         }
     }
 
@@ -103,10 +102,8 @@ pub(crate) struct Row {
     pub(super) read: fn(&Sample) -> Reading<Option<f64>>,
     /// Its key in `status --json`.
     pub key: Option<&'static str>,
-    /// Its name in the text of `status`, up to 13 characters.
-    pub label: Option<&'static str>,
-    /// What that text says if there's nothing to measure.
-    pub none: &'static str,
+    /// For a count of jobs that the text of `status` has beside the ready ones: the word after the number.
+    pub word: Option<&'static str>,
     /// With its place in the performance data, which some monitoring systems rely on.
     pub(super) check: Option<(usize, Figure)>,
     pub metric: Option<Metric>,
@@ -125,8 +122,7 @@ impl Row {
             source,
             read,
             key: None,
-            label: None,
-            none: "none",
+            word: None,
             check: None,
             metric: None,
             capped: None,
@@ -153,12 +149,8 @@ impl Row {
         Self { key: Some(key), ..self }
     }
 
-    pub(super) const fn in_status(self, key: &'static str, label: &'static str) -> Self {
-        Self { label: Some(label), ..self.in_json(key) }
-    }
-
-    pub(super) const fn or_text(self, none: &'static str) -> Self {
-        Self { none, ..self }
+    pub(super) const fn beside_ready(self, word: &'static str) -> Self {
+        Self { word: Some(word), ..self }
     }
 
     pub(super) const fn in_check(
@@ -217,6 +209,6 @@ impl Row {
 
     /// The jobs of a state have its word everywhere.
     pub(super) const fn of_state(self, word: &'static str) -> Self {
-        Self { state: Some(word), ..self.in_status(word, word) }
+        Self { state: Some(word), ..self.in_json(word) }
     }
 }

@@ -5,7 +5,6 @@ pub use super::figure_row::{Figure, Unit};
 pub(crate) use super::figure_row::{Metric, Row, Source};
 use crate::config::Thresholds;
 use crate::diagnosis::Range;
-use crate::diagnosis::series::Curve;
 use crate::model::{Reading, Sample};
 use Source::{Count, Jobs, Milliseconds, Rate, Reconnects, Seconds, Share};
 
@@ -38,65 +37,64 @@ macro_rules! row {
     };
 }
 
-/// In the order of the text of `status`, which has two in each line.
 #[rustfmt::skip]
 pub(crate) const TABLE: &[Row] = &[
     row!(Jobs(|s| Some(&s.counts.ready))).of_state("ready").in_check(0, "ready", "ready", no_limits),
     row!(Seconds(|s| s.vitals.oldest_ready.clone()))
-        .in_status("oldest_ready_job_age_seconds", "oldest ready")
+        .in_json("oldest_ready_job_age_seconds")
         .in_check(1, OLDEST, "oldest ready", |t| tenfold(t.oldest_ready_s)).formerly_in_check("oldest_ready")
         .in_metrics("pgwake_oldest_ready_job_age_seconds", "Age of the oldest ready job, or 0 if none is ready.").or_zero()
         .formerly_in_metrics("pgwake_oldest_ready_seconds")
         .with_flag("pgwake_oldest_ready_job_age_capped", "1 if a job may be older than pgwake_oldest_ready_job_age_seconds says, because that is a lower bound or an estimate."),
-    row!(Jobs(|s| Some(&s.counts.scheduled))).of_state("scheduled"),
+    row!(Jobs(|s| Some(&s.counts.scheduled))).of_state("scheduled").beside_ready("scheduled"),
     row!(Seconds(|s| s.next_scheduled.clone()))
-        .in_status("next_scheduled_seconds", "next due in")
+        .in_json("next_scheduled_seconds")
         .in_metrics("pgwake_next_scheduled_seconds", "Time until the next scheduled job is due. Missing if none is scheduled."),
     row!(Jobs(|s| Some(&s.counts.running))).of_state("running").in_check(3, "running", "running", no_limits),
     row!(Jobs(|s| Some(&s.counts.expired)))
-        .in_status("expired", "expired")
+        .in_json("expired")
         .in_check(4, "expired", "expired leases", no_limits)
         .in_metrics("pgwake_expired_leases", "Running jobs whose lease has expired.")
         .with_flag("pgwake_expired_leases_capped", "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
-    row!(Jobs(|s| Some(&s.counts.failed))).of_state("failed").in_check(5, "failed", "failed", no_limits),
+    row!(Jobs(|s| Some(&s.counts.failed))).of_state("failed").beside_ready("failed").in_check(5, "failed", "failed", no_limits),
     row!(Count(|s| s.workers_alive().map(|alive| i64::try_from(*alive).unwrap_or(i64::MAX))))
-        .in_status("workers_alive", "workers alive")
+        .in_json("workers_alive")
         .in_check(2, WORKERS, "workers alive", no_limits)
         .in_metrics("pgwake_workers_alive", "Workers with a heartbeat in the last 15 s, or 60 s if they use the SQL functions. A library's own limit counts for its workers."),
     row!(Share(|s| s.vitals.queue_usage.map(|share| Some(*share)))).of_server()
-        .in_status("queue_usage", "NOTIFY queue")
+        .in_json("queue_usage")
         .in_check(6, QUEUE_USAGE, "NOTIFY queue", |t| {
             (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0)))
         })
         .in_metrics("pgwake_notification_queue_usage_ratio", "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail."),
     row!(Share(|s| s.vitals.claim_success.clone()))
-        .in_status("claim_success_rate", "claim success").or_text("no attempts")
+        .in_json("claim_success_rate")
         .in_check(7, CLAIM_SUCCESS, "claim success", no_limits).formerly_in_check("claim_success")
         .in_metrics("pgwake_claim_success_rate", "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.")
         .formerly_in_metrics("pgwake_claim_success_ratio"),
     row!(Seconds(|s| s.vitals.recovery_p95.clone()))
-        .in_status("reconnect_recovery_seconds", "recovery time").or_text("none lately")
+        .in_json("reconnect_recovery_seconds")
         .in_check(9, RECOVERY, "recovery time", |t| tenfold(t.recovery_p95_s)).formerly_in_check("recovery_p95")
         .in_metrics("pgwake_reconnect_recovery_seconds", "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute.")
         .formerly_in_metrics("pgwake_recovery_p95_seconds"),
-    row!(Reconnects(|s| s.vitals.reconnects.clone())).in_status("reconnects", "reconnects"),
-    row!(Rate(|s| s.flow.arrived.clone(), Curve::Arrived))
-        .in_status("arrived_per_second", "arrived")
+    row!(Reconnects(|s| s.vitals.reconnects.clone())).in_json("reconnects"),
+    row!(Rate(|s| s.flow.arrived.clone()))
+        .in_json("arrived_per_second")
         .in_metrics("pgwake_arrived_jobs_per_second", "New jobs per second, estimated from the id sequence."),
-    row!(Rate(|s| s.flow.done.clone(), Curve::Done))
-        .in_status("done_per_second", "done")
+    row!(Rate(|s| s.flow.done.clone()))
+        .in_json("done_per_second")
         .in_metrics("pgwake_done_jobs_per_second", "Finished jobs per second, an estimate."),
-    row!(Jobs(|s| s.counts.blocked.as_ref())).of_state("blocked"),
-    row!(Jobs(|s| s.counts.cancelled.as_ref())).of_state("cancelled"),
+    row!(Jobs(|s| s.counts.blocked.as_ref())).of_state("blocked").beside_ready("blocked"),
+    row!(Jobs(|s| s.counts.cancelled.as_ref())).of_state("cancelled").beside_ready("cancelled"),
     row!(Jobs(|s| s.counts.given_up.as_ref()))
-        .in_status("given_up", "given up")
+        .in_json("given_up").beside_ready("given up")
         .in_metrics("pgwake_given_up_jobs", "Those of the failed jobs that a person gave up. Missing where such jobs don't stay among the failed ones.")
         .with_flag("pgwake_given_up_jobs_capped", "1 if pgwake_given_up_jobs is an estimate or a lower bound."),
     row!(Jobs(|s| s.counts.paused.as_ref()))
-        .in_status("paused", "paused")
+        .in_json("paused").beside_ready("paused")
         .in_metrics("pgwake_paused_jobs", "Due jobs that wait because their queue or type is paused. They raise no alert. Missing while there are none.")
         .with_flag("pgwake_paused_jobs_capped", "1 if pgwake_paused_jobs is an estimate or a lower bound."),
-    row!(Rate(|s| s.flow.failed.clone(), Curve::Failed)).in_json("failed_per_second"),
+    row!(Rate(|s| s.flow.failed.clone())).in_json("failed_per_second"),
     row!(Share(|s| s.vitals.claim_errors.clone()))
         .in_json("claim_error_rate")
         .in_metrics("pgwake_claim_error_ratio", "Share of claims in the last minute that the server refused. Missing without claims."),

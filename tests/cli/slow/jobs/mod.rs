@@ -6,4 +6,5 @@ mod find;
 mod job;
 mod job_log;
 mod large_rows;
+mod short_names;
 mod unrecorded;
