@@ -27,11 +27,12 @@ use tokio_postgres::{Client, NoTls};
 
 /// How long a scenario is recorded, in seconds. The overview's chart shows five minutes.
 const LENGTH: u64 = 320;
-/// How long the incident of the tour and the animated picture is recorded, in seconds. It goes on for over a minute after
-/// the fix, because the claim success rate looks back that far.
-const INCIDENT: u64 = 126;
-/// The seconds of the incident that nobody looks at. They are kept without leases and job types.
-const SKIPPED: std::ops::Range<u64> = 66..112;
+/// How long the incident of the tour and the animated picture is recorded, in seconds.
+const INCIDENT: u64 = 146;
+/// The seconds from the lock until its session is ended.
+const LOCKED: std::ops::Range<u64> = 76..120;
+/// The seconds of the incident that show only in the graphs. They are kept without leases and job types, and with fewer samples.
+const SKIPPED: std::ops::Range<u64> = 4..58;
 /// How many seconds are kept from the end of a raw recording.
 const KEPT: u64 = 305;
 
@@ -241,23 +242,23 @@ async fn incident() {
     }
     let report = connect(&format!("{} application_name=nightly-report", stage.conninfo())).await;
     watch("incident", stage, INCIDENT, async |stage, second| {
-        if !(18..55).contains(&second) {
+        if !LOCKED.contains(&second) {
             stage.enqueue(second, 300.0).await;
         }
-        if second == 18 {
+        if second == LOCKED.start {
             // The report is first in line for the table, so no worker claims these jobs before it locks them.
             let add = "begin; lock table pgwake.jobs in exclusive mode;
                        select count(pgwake.enqueue('mail.send', '{\"ms\": 100}')) from generate_series(1, 230)";
             stage.client.batch_execute(add).await.unwrap();
             let lock = "begin; select id, payload from pgwake.jobs where status = 'ready' for update";
             let commit = async {
-                tokio::time::sleep(Duration::from_millis(100)).await;
+                tokio::time::sleep(Duration::from_millis(25)).await;
                 stage.client.batch_execute("commit").await
             };
             let (locked, committed) = tokio::join!(report.batch_execute(lock), commit);
             locked.and(committed).unwrap();
         }
-        if second == 55 {
+        if second == LOCKED.end {
             let end = "select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'nightly-report'";
             stage.client.query(end, &[]).await.unwrap();
         }
@@ -283,12 +284,22 @@ async fn record_the_tour() {
     fs::create_dir_all(raw()).unwrap();
     incident().await;
     let mut events = cut(read("incident"), INCIDENT + 1);
+    let mut samples = 0;
     events.retain_mut(|event| {
-        let is_skipped = SKIPPED.contains(&(event.mono_ms / 1000));
-        if let (true, Event::Sample(sample)) = (is_skipped, &mut event.event) {
-            sample.leases = Reading::unknown(Trouble::NotApplicable("left out of this recording".into()));
+        if !SKIPPED.contains(&(event.mono_ms / 1000)) {
+            return true;
         }
-        !(is_skipped && matches!(event.event, Event::Backlog(_)))
+        match &mut event.event {
+            Event::Sample(sample) => {
+                sample.leases =
+                    Reading::unknown(Trouble::NotApplicable("left out of this recording".into()));
+                sample.cost.effective_ms = 2_000;
+                samples += 1;
+                samples % 2 == 0
+            }
+            Event::Backlog(_) => false,
+            _ => true,
+        }
     });
     write("incident", &events);
 }

@@ -91,8 +91,8 @@ impl Player {
         let now = self.playback.now();
         let begin = self.playback.begin();
         let playing = Playing {
-            at: at.saturating_sub(begin),
-            length: self.playback.end() - begin,
+            at: self.played_by(at.saturating_sub(begin)),
+            length: self.played_by(self.playback.end() - begin),
             speed: SPEEDS[self.speed],
             paused: self.paused,
             caption: step.map(|n| self.steps[n].text),
@@ -107,6 +107,14 @@ impl Player {
         }
         self.step = step;
         now
+    }
+
+    /// How long it takes to play the recording up to this time. The gaps between steps take none.
+    fn played_by(&self, at: Duration) -> Duration {
+        if self.steps.is_empty() {
+            return at;
+        }
+        self.steps.iter().map(|step| at.clamp(step.from, step.until) - step.from).sum()
     }
 
     /// Finds the step at the current position. If the position is between steps, jumps to the next step.

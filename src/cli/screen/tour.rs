@@ -14,15 +14,15 @@ const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> 
     Step { from: Duration::from_secs(from), until: Duration::from_secs(until), keys, text }
 }
 
-/// The last step comes a minute after the fix, because the claim success rate looks back that far.
+/// They take a minute. The first has a minute of past.
 const STEPS: &[Step] = &[
-    step(10, 15, "1", "Producers add jobs, and workers run them. The queue is healthy."),
-    step(15, 20, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
-    step(23, 28, "1", "The alarm names that session. Its lock has made the claims slow, too."),
-    step(28, 33, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
-    step(33, 39, "5K", "K ends it. pgwake says what will happen, and asks first."),
-    step(55, 61, "1", "The session is gone, and jobs start again. The warning looks back a minute."),
-    step(120, 127, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
+    step(65, 73, "1", "Producers add jobs, and workers run them. The queue is healthy."),
+    step(73, 82, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
+    step(88, 97, "1", "The alarm names that session. The queue stands, and its oldest job ages."),
+    step(97, 105, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
+    step(105, 115, "5K", "K ends it. pgwake says what will happen, and asks first."),
+    step(126, 134, "1", "The session is gone, and jobs get done again."),
+    step(134, 142, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
 ];
 
 pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {
@@ -50,12 +50,12 @@ mod tests {
 
     #[test]
     fn a_cause_that_only_warned_is_in_the_list_of_alerts_and_in_the_report() {
-        let (mut app, now) = state_at(32);
+        let (mut app, now) = state_at(95);
         update(&mut app, Msg::Key(Key::Char('!')), now);
         let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
         let text: String = screen.content().iter().map(|cell| cell.symbol()).collect();
         assert!(!text.contains("s of 5s"), "an alert seems to be overdue: {text}");
-        let (mut app, now) = state_at(125);
+        let (mut app, now) = state_at(141);
         let Some(Intent::Report(report)) = update(&mut app, Msg::Key(Key::Char('H')), now).pop() else {
             panic!("no report");
         };
@@ -67,6 +67,24 @@ mod tests {
         let seconds = STEPS.iter().flat_map(|step| step.from.as_secs()..step.until.as_secs());
         let mut verdicts = seconds.map(state_at).map(|(app, now)| app.diagnosis(now));
         assert_eq!(verdicts.find(|it| it.level != Level::Ok).unwrap().headline, "ready rows are locked");
+    }
+
+    #[test]
+    fn the_tour_takes_a_minute_and_the_captions_that_speak_of_work_have_it_beside_them() {
+        let seconds: u64 = STEPS.iter().map(|step| (step.until - step.from).as_secs()).sum();
+        assert_eq!(seconds, 60, "the README says so");
+        for step in [&STEPS[0], &STEPS[5]] {
+            let (mut app, now) = state_at(step.from.as_secs());
+            assert_eq!(app.playing().unwrap().length.as_secs(), 60);
+            let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
+            let lines =
+                screen.content().chunks(100).map(|line| line.iter().map(|cell| cell.symbol()).collect());
+            let lines: Vec<String> = lines.collect();
+            let row =
+                |name: &str| lines.iter().find(|line| line.starts_with(&format!("│ {name}"))).unwrap();
+            assert!(!row("Done").contains(" 0/s"), "{}", row("Done"));
+            assert!(row("Reconnects").matches('·').count() > 40, "it has a past: {}", row("Reconnects"));
+        }
     }
 
     #[test]
