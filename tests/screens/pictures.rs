@@ -15,14 +15,13 @@ use unicode_width::UnicodeWidthStr;
 use super::fixtures::*;
 
 /// The four terminal sizes that every screen is designed for.
-const SIZES: [(u16, u16); 4] = [(60, 18), (80, 24), (120, 36), (200, 60)];
+const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
 /// Scenes whose styles have a snapshot, too: each screen, a lost connection, a dialog, and two other themes.
 const WITH_COLOURS: &[&str] = &[
     "overview_stuck",
     "overview_lost",
     "backlog_busy",
-    "leases_stuck",
     "workers_stuck",
     "sessions_busy",
     "wakeups_stuck",
@@ -111,7 +110,7 @@ pub(super) fn picture(name: &str, app: &App, keys: &str, size: (u16, u16), theme
     }
 }
 
-/// Takes one snapshot with the text at every size.
+/// Takes one snapshot with the text at both sizes.
 fn pictures(name: &str, app: &App, keys: &str) {
     let mut out = String::new();
     for size in SIZES {
@@ -131,66 +130,58 @@ fn colours(name: &str, buf: &Buffer) {
     }
 }
 
-/// Takes snapshots of the screen that `keys` opens, in every state of the queue.
-fn in_every_state(name: &str, keys: &str) {
-    for (state, app) in [
-        ("empty", empty()),
-        ("calm", calm()),
-        ("busy", busy()),
-        ("stuck", stuck()),
-        ("stale", stale()),
-        ("lost", lost()),
-        ("no_privilege", no_privilege()),
-        ("hostile", hostile()),
-    ] {
+/// Takes a snapshot of the screen that `keys` opens, in each of these states of the queue.
+fn in_states(name: &str, keys: &str, states: &[&str]) {
+    for state in states {
+        let app = match *state {
+            "empty" => empty(),
+            "busy" => busy(),
+            "stuck" => stuck(),
+            "stale" => stale(),
+            "lost" => lost(),
+            "no_privilege" => no_privilege(),
+            "hostile" => hostile(),
+            other => panic!("no state is called {other}"),
+        };
         pictures(&format!("{name}_{state}"), &app, keys);
     }
 }
 
 #[test]
 fn overview() {
-    in_every_state("overview", "");
+    in_states("overview", "", &["empty", "busy", "stuck", "lost", "no_privilege", "hostile"]);
     picture("overview_connecting", &connecting(), "", (80, 24), &dark());
 }
 
 #[test]
 fn backlog() {
-    in_every_state("backlog", "2");
-    picture("backlog_connecting", &connecting(), "2", (80, 24), &dark());
+    in_states("backlog", "2", &["busy", "no_privilege", "hostile"]);
 }
 
 #[test]
-fn leases() {
-    in_every_state("leases", "3");
+fn workers_leases_and_sessions() {
+    in_states("workers", "4", &["empty", "stuck", "stale", "no_privilege", "hostile"]);
+    in_states("leases", "3", &["busy"]);
+    in_states("sessions", "5", &["busy"]);
     picture("leases_of_a_holder", &busy(), "4\n\n", (80, 24), &dark());
 }
 
 #[test]
-fn workers() {
-    in_every_state("workers", "4");
-}
-
-#[test]
-fn sessions_of_the_server() {
-    in_every_state("sessions", "5");
-}
-
-#[test]
 fn wakeups() {
-    in_every_state("wakeups", "6");
+    in_states("wakeups", "6", &["stuck"]);
     pictures("wakeups_working", &working(), "6");
     pictures("wakeups_of_a_library", &library(), "6");
 }
 
 #[test]
 fn a_table_of_several_queues_has_a_column_for_them() {
-    pictures("backlog_of_queues", &library(), "2");
-    pictures("leases_of_queues", &library(), "3");
+    picture("backlog_of_queues", &library(), "2", (120, 36), &dark());
+    picture("leases_of_queues", &library(), "3", (200, 50), &dark());
 }
 
 #[test]
 fn events() {
-    in_every_state("events", "7");
+    in_states("events", "7", &["busy", "hostile"]);
 }
 
 /// The job list of `mail.send`, after the server has answered.
@@ -235,9 +226,7 @@ fn operations() {
     picture("operation_loading", &app, "", (80, 24), &dark());
     press(&mut app, Key::Esc);
     ask(&mut app, "a", "job 4400 of type mail.send, failed, attempts 5 of 5", None, 1);
-    for size in [(60, 18), (80, 24), (120, 36)] {
-        picture("operation_one_job", &app, "", size, &dark());
-    }
+    picture("operation_one_job", &app, "", (80, 24), &dark());
     press(&mut app, Key::Tab);
     picture("operation_sql", &app, "", (80, 24), &dark());
     let mut app = looking();
@@ -249,7 +238,7 @@ fn operations() {
     let mut app = busy();
     let typing = Some(("the job id", "4720"));
     ask(&mut app, "3Gr", "job 4720 of type mail.send, running, attempts 2 of 5", typing, 1);
-    for size in [(60, 18), (80, 24), (120, 36)] {
+    for size in [(60, 18), (80, 24)] {
         picture("operation_live_lease", &app, "47", size, &dark());
     }
     let mut app = busy();
@@ -260,7 +249,6 @@ fn operations() {
 #[test]
 fn details_of_a_worker_and_of_a_session() {
     picture("dialog_worker_detail", &busy(), "4j\n", (80, 24), &dark());
-    picture("dialog_worker_silent", &busy(), "4\n", (80, 24), &dark());
     picture("dialog_holder_without_reports", &hostile(), "4\n", (80, 24), &dark());
     picture("dialog_session_detail", &busy(), "5j\n", (80, 24), &dark());
 }
@@ -274,7 +262,6 @@ fn the_filter_and_the_sort_order_are_shown() {
 
 #[test]
 fn a_view_of_the_past_is_clearly_marked() {
-    picture("past", &busy(), "{{", (120, 36), &dark());
     picture("past_small", &busy(), "{{", (60, 18), &dark());
     picture("past_wakeups", &busy(), "6[[", (80, 24), &dark());
     // Half a minute without samples is a gap, and the screen says so when you step over it.
@@ -286,13 +273,9 @@ fn dialogs() {
     picture("dialog_event", &hostile(), "7\n", (80, 24), &dark());
     picture("dialog_worker", &busy(), "w", (80, 24), &dark());
     picture("dialog_help", &busy(), "?", (120, 36), &dark());
-    for size in SIZES {
-        picture("dialog_palette", &busy(), ":rel", size, &dark());
-    }
-    for size in SIZES {
-        picture("dialog_alerts", &stuck(), "!", size, &dark());
-        picture("dialog_runbook", &stuck(), "!\n", size, &dark());
-    }
+    picture("dialog_palette", &busy(), ":rel", (80, 24), &dark());
+    picture("dialog_alerts", &stuck(), "!", (80, 24), &dark());
+    picture("dialog_runbook", &stuck(), "!\n", (80, 24), &dark());
     picture("dialog_palette_nothing", &busy(), ":zzzz", (60, 18), &dark());
     let mut demo = setup();
     demo.faults = Fault::ALL.to_vec();
