@@ -15,7 +15,7 @@ use pgwake::worker::{Handler, Setup};
 use tokio_postgres::Client;
 
 /// Test settings with the default debounce, and a heartbeat every second. Only the benchmark has the default budget,
-/// which pauses a worker on a busy machine.
+/// because a budget pauses a worker on a busy machine.
 fn usual() -> config::WorkerSettings {
     let defaults = config::WorkerSettings::default();
     let heartbeat = Duration::from_secs(1);
@@ -155,12 +155,14 @@ async fn latency_neither_throttles_a_worker_nor_inflates_its_claim_times() {
     let jobs = sized(100, 500);
     let bench = Bench::new().await;
     bench.insert(jobs).await;
-    let s = config::WorkerSettings { batch: 100, concurrency: 100, ..usual() };
+    let budget = sized(Some(40), usual().budget);
+    let s = config::WorkerSettings { batch: 100, concurrency: 100, budget, ..usual() };
     let (setup, _way) = far(&bench, latency, s);
     let worker = Running::start(setup, Effects::default().handler());
     let waits = |e: &WorkerEvent| matches!(e, WorkerEvent::Budget { state: BudgetState::Waiting, .. });
     wait_until("the end, or a pause", DEADLINE, async || {
-        (bench.counter("jobs_done").await == jobs as i64 || worker.count(waits) > 0).then_some(())
+        let done = bench.counter("jobs_done").await;
+        (done == jobs as i64 || done > 0 && worker.count(waits) > 0).then_some(())
     })
     .await;
     let p50 = bench.number("select (1000 * coalesce(max(claim_p50_ms), 0))::int from pgwake.workers").await;
@@ -170,6 +172,14 @@ async fn latency_neither_throttles_a_worker_nor_inflates_its_claim_times() {
     let whole = "select 1e6 * extract(epoch from max(finished_at - started_at)) from pgwake.jobs";
     let most = bench.number(whole).await - 1000 * latency as i64 / 2;
     assert!((1..most).contains(&p50), "a claim time of {p50} µs includes the latency");
+    // A busy machine may slow the claims themselves, but the server's clock would show that.
+    let is_for_latency = |event: &WorkerEvent| {
+        let WorkerEvent::Budget { state: BudgetState::Waiting, why } = event else { return false };
+        let ms = why.strip_prefix("claims take ").and_then(|rest| rest.strip_suffix(" ms"));
+        ms.is_some_and(|ms| 1000 * ms.parse::<i64>().unwrap() >= most)
+    };
+    assert!(worker.count(|e| matches!(e, WorkerEvent::Budget { .. })) > 0, "the budget was never spent");
+    assert_eq!(worker.count(is_for_latency), 0, "the worker paused because of the latency");
     worker.stop().await;
 }
 
