@@ -30,6 +30,10 @@ FAULT_LASTS = 450
 #: Seconds from one event to the next.
 GAP = 100
 SLOW_DEPLOY = 120
+#: It goes on in its own named queue while the mails stand.
+REPORT_WORKER = Worker(kinds=("report",), names_kinds=True)
+#: Reports of a second each. They keep that worker busy for as long as the fault lasts.
+FLOOD = 2_000
 
 
 def rolling_restart(stage: Stage) -> None:
@@ -115,8 +119,14 @@ def workers_freeze(stage: Stage) -> None:
     stage.workers[0].freeze()
 
 
-def all_slots_hang(stage: Stage) -> None:
+def mail_stops_beside_a_long_report(stage: Stage) -> None:
+    stage.workers[0].stop()
+    stage.add(Job("report", ms=(FAULT_LASTS + 60) * 1000))
+
+
+def mail_hangs_beside_a_flood_of_reports(stage: Stage) -> None:
     stage.add(HANGING_JOB, MAIN_WORKER.concurrency)
+    stage.add(Job("report", ms=1000), FLOOD)
 
 
 def one_type_fails(stage: Stage) -> None:
@@ -127,11 +137,13 @@ FAULTS: dict[str, Callable[[Stage], None]] = {
     "pgwake": workers_freeze,
     "graphile-worker": workers_stop,
     "pg-boss": workers_are_killed,
-    "procrastinate": all_slots_hang,
+    "procrastinate": mail_hangs_beside_a_flood_of_reports,
     "laravel": workers_stop,
     "oban": one_type_fails,
-    "river": workers_stop,
+    "river": mail_stops_beside_a_long_report,
 }
+#: The faults that break only one named queue.
+OF_ONE_QUEUE = (mail_stops_beside_a_long_report, mail_hangs_beside_a_flood_of_reports)
 
 
 def true_findings(library: str) -> tuple[str, ...]:
@@ -140,7 +152,11 @@ def true_findings(library: str) -> tuple[str, ...]:
     if fault is one_type_fails:
         return ("failing", "broken")
     no_work = (*STANDSTILL, *STALE_LEASE, "stopped", "very-late")
-    return no_work if fault is all_slots_hang else (*no_work, "no-worker", "worker-gone", "scheduled-overdue")
+    if fault is mail_hangs_beside_a_flood_of_reports:
+        return (*no_work, "type-waits")
+    if fault is mail_stops_beside_a_long_report:
+        return (*no_work, "type-waits", "worker-gone")
+    return (*no_work, "no-worker", "worker-gone", "scheduled-overdue")
 
 
 def random_job(dice: random.Random, do_webhooks_fail: bool) -> Job:
@@ -175,6 +191,8 @@ def healthy_day(stage: Stage) -> None:
         EVENTS[(turn - 1) % len(EVENTS)](stage)
     stage.wait(start + stage.day_seconds - time.monotonic())
     stage.ensure_workers_keep_up(100)
+    if fault in OF_ONE_QUEUE:
+        stage.start_worker(REPORT_WORKER)
     stage.culprit = fault.__name__.replace("_", " ")
     stage.begin_fault()
     fault(stage)
