@@ -60,7 +60,11 @@ fn judge_rows(facts: Facts<'_>) -> Judged {
     let holds_most = rows.stuck_by().is_some();
     // Only the first jobs in line were looked at.
     let is_bound = rows.seen == locker.rows && facts.due().is_none_or(|jobs| jobs > rows.seen);
-    let rows = Quality::of_list(is_bound).counted(locker.rows, "waiting job");
+    let rows = match locker.rows {
+        // No row names this session for certain.
+        0 => "waiting jobs".to_owned(),
+        rows => Quality::of_list(is_bound).counted(rows, "waiting job"),
+    };
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since}{others} · {}", facts.waiting());
     let mut case = case_of_all_waiting(facts);

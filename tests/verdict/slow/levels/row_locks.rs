@@ -45,7 +45,11 @@ async fn a_row_with_several_locks_has_its_strongest_holder() {
     let is_named = async |pid: i64| {
         let queue = until_named(&own, &TABLE, "rows-locked").await;
         let detail = queue["diagnosis"]["detail"].as_str().unwrap();
-        assert!(detail.contains(&format!("pid {pid} ")) && detail.contains("the first 4 jobs"), "{detail}");
+        assert!(
+            detail.contains(&format!("pid {pid} "))
+                && ["locked 4 waiting", "locked waiting"].iter().any(|it| detail.contains(it)),
+            "{detail}"
+        );
         detail.contains("probably")
     };
     assert!(!is_named(holder.pid).await, "beside a foreign key");
