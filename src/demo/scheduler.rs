@@ -10,7 +10,7 @@ use crate::queue::add_earlier_runs;
 pub(super) const RECURRING_TYPE: &str = "tmp-cleanup";
 const GAP_S: u64 = 10;
 /// Ten minutes, which show that it comes like clockwork.
-const EARLIER_RUNS: u64 = 13;
+const EARLIER_RUNS: u64 = 62;
 
 #[derive(Debug, Default)]
 pub(super) struct Scheduler {

@@ -9,7 +9,7 @@ fn bars(screen: &str, label: &str) -> Vec<usize> {
 }
 
 #[test]
-fn the_demo_opens_healthy_on_ten_minutes_with_an_outage_and_failures() {
+fn the_demo_opens_healthy_on_two_minutes_with_a_past_in_every_row() {
     crate::support::turns::wait_for_turn();
     let mut screen = Screen::start(&["demo", "--rate", "10"], &[], (160, 50));
     screen.wait("an outage among the done jobs", |text| {
@@ -20,6 +20,11 @@ fn the_demo_opens_healthy_on_ten_minutes_with_an_outage_and_failures() {
         done[..outage].contains(&8) && done[outage..].contains(&8)
     });
     screen.wait_for("✔ healthy");
+    for row in ["│ Reconnects", " steady-1 ", " slow-1 "] {
+        let is_filled = |line: &str| line.matches(|cell| "·▁▂▃▄▅▆▇█".contains(cell)).count() > 85;
+        let text = screen.wait(row, |text| text.lines().any(|line| line.contains(row) && is_filled(line)));
+        assert!(text.contains("before pgwake started"), "{text}");
+    }
     screen.press("7");
     let events = screen.wait_for("jobs: in the ");
     let (_, past) = events.split_once("jobs: in the ").unwrap();

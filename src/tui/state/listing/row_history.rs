@@ -17,6 +17,8 @@ pub(crate) struct RowHistory {
     pub leases: LeaseSpans,
     /// The claim success before the first sample, if workers have reported it.
     pub earlier_claims: Tracks,
+    /// When those reports begin, by the monotonic clock.
+    pub reported_from_s: Option<f64>,
     /// Attempts per second. Where successes leave no trace, the running jobs take their place.
     pub types: Tracks,
     pub failing: FailingSpans,
@@ -39,9 +41,7 @@ impl RowHistory {
         /// The last second lasts until the first sample.
         const LASTS_S: f64 = 5.0;
         let began_s = now.mono.as_secs_f64() - (now.wall - past.began).as_seconds_f64();
-        fn row(name: &str, usual: f32) -> RowLoad<'_> {
-            RowLoad { name, load: Load { usual, bad: 0.0 }, is_sick: false }
-        }
+        self.reported_from_s = Some(began_s);
         for (at, second) in past.seconds.iter().enumerate() {
             let held =
                 past.workers.iter().zip(&second.held).map(|(name, jobs)| row(name, f32::from(*jobs)));
@@ -100,6 +100,10 @@ impl RowHistory {
         }
         (running.is_some() || attempts.is_some()).then_some(loads)
     }
+}
+
+fn row(name: &str, usual: f32) -> RowLoad<'_> {
+    RowLoad { name, load: Load { usual, bad: 0.0 }, is_sick: false }
 }
 
 /// A worker without jobs has a row until it's silent or gone.

@@ -29,7 +29,11 @@ impl Axis {
     /// The longest span that the data fill, or the shortest that has the start of the leading problem. A person's choice wins.
     pub(in crate::tui) fn new(ui: Ui<'_>, columns: u16) -> Self {
         let now = ui.app.shown_now(ui.now).mono;
-        let known_s = ui.app.series().map_or(0.0, |series| series.known_s(now));
+        let mut known_s = ui.app.series().map_or(0.0, |series| series.known_s(now));
+        // Further back than the workers' own past, only some rows would be filled.
+        if let Some(start_s) = ui.app.queue().and_then(|queue| queue.row_history.reported_from_s) {
+            known_s = known_s.min(now.as_secs_f64() - start_s);
+        }
         let wanted_s = if rare_jobs(ui).is_some() { known_s } else { known_s.min(USUAL_S) };
         let filled = SPANS.into_iter().rfind(|span| *span as f64 <= wanted_s).unwrap_or(SPANS[0]);
         let rows = ui.app.problem_rows(ui.now);
