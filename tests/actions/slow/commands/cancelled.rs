@@ -117,7 +117,7 @@ async fn cancelled_and_blocked_jobs_are_counted_and_explained_apart() {
     let counts = ["failed", "cancelled", "blocked", "scheduled"]
         .map(|key| status["queues"][0][key]["value"].as_u64());
     assert_eq!(counts, [1, 2, 1, 0].map(Some));
-    tasks.expect("status", 0, &["cancelled     2", "blocked       1"]);
+    tasks.expect("status", 0, &["2 cancelled", "1 blocked"]);
     let page = tasks.expect("metrics --once", 0, &[]);
     for (state, jobs) in [("cancelled", "} 2"), ("failed", "} 1")] {
         let mut counts = page.lines().filter(|line| line.starts_with("pgwake_jobs{"));
@@ -175,7 +175,7 @@ async fn a_library_may_have_no_way_to_revive_a_cancelled_job() {
 #[tokio::test]
 async fn a_profile_of_columns_can_name_the_cancelled_state() {
     let tasks = Tasks::new(COLUMNS, "").await;
-    tasks.expect("status", 0, &["cancelled     2"]);
+    tasks.expect("status", 0, &["2 cancelled"]);
     tasks.expect("job retry --all --yes", 0, &["1 job retried"]);
     tasks.expect("job give-up 1 --yes", 0, &[]);
     tasks.expect("job retry 3 --yes", 0, &[]);

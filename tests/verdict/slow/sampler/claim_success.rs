@@ -91,7 +91,7 @@ async fn other_sql_shows_claims_per_second_and_jobs_per_claim() {
     .await;
     assert_eq!(watch.json()["jobs_per_claim"]["value"].as_f64().map(|n| (n * 100.0).round()), Some(300.0));
     let shown = watch.text();
-    assert!(shown.contains("claims per second ~") && shown.contains("jobs per claim ~3.0"), "{shown}");
+    assert!(shown.contains(" claims/s · ~3.0 jobs per claim"), "{shown}");
     assert!(watch.screen('1').contains("~100% ok"), "{}", watch.screen('1'));
 }
 
