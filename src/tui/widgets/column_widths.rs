@@ -115,11 +115,11 @@ pub(in crate::tui) fn favour<C: ColumnName>(
     column.cells = column.cells.max(longest.min(most.into()).min(left));
 }
 
-/// The room in which the columns that matter most cut no text, with a gap of one cell.
-pub(in crate::tui) fn least_room<R>(columns: &[Column<R>], table: &Table) -> u16 {
+/// The room in which the columns up to `rank` cut no text, with a gap of one cell.
+pub(in crate::tui) fn least_room<R>(columns: &[Column<R>], table: &Table, rank: u8) -> u16 {
     let mut cells = usize::from(CURSOR);
     for (at, column) in columns.iter().enumerate() {
-        if (column.rank <= BEFORE_TEXTS || table.sort == Some(at)) && table.shows_column(column) {
+        if (column.rank <= rank || table.sort == Some(at)) && table.shows_column(column) {
             cells += column.cells.max(table.widest.get(at).copied().unwrap_or(0)) + 1;
         }
     }

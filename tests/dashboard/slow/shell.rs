@@ -322,7 +322,7 @@ async fn a_config_file_sets_keys_and_a_labelled_read_only_target() {
     let mut screen = Screen::start(&["@production", "--config", file], &[], WIDE);
     screen.wait("label and reason", |t| t.contains("PROD") && t.contains("@production is read-only"));
     screen.press("Z");
-    screen.wait_for("attempts");
+    screen.wait_for("Z Leases · 0 held");
     screen.press("R");
     screen.wait_for("can't release");
     screen.press("q");

@@ -109,6 +109,9 @@ fn title_notes(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     let Some(s) = ui.app.sample() else { return pieces };
     pieces.extend(held_and_expired(ui, s));
     pieces.extend(title_note(ui, s.shown_leases()));
+    if filtered == 0 && ui.app.shows_payloads() {
+        pieces.push(ui.piece(" · payloads are on", Role::Dim));
+    }
     let listed = s.shown_leases().value().map_or(0, Vec::len) as u64;
     let is_cut = s.shown_running().current().is_some_and(|n| *n > listed);
     if is_cut && listed > 0 && only.is_none() {

@@ -100,8 +100,9 @@ fn graph_cells(ui: Ui<'_>, room: u16) -> u16 {
     if ui.app.shows_payloads() {
         return 0;
     }
-    let for_workers = least_room(&workers::columns(ui, room), ui.app.table(List::Workers));
-    let for_leases = least_room(&leases::columns(ui, room), ui.app.table(List::Leases));
+    // The details have a worker's further columns, but not a lease's attempts.
+    let for_workers = least_room(&workers::columns(ui, room), ui.app.table(List::Workers), 1);
+    let for_leases = least_room(&leases::columns(ui, room), ui.app.table(List::Leases), 2);
     let cells = room.saturating_sub(for_workers.max(for_leases) + 1).min(room / 5 * 2);
     if cells < NARROWEST_GRAPH { 0 } else { cells }
 }

@@ -133,7 +133,7 @@ columns!(LeaseColumn of Lease {
     Worker => growing("worker", 12, 48, 0).fitting(|l: &Lease| &l.holder).by(|l| text(&l.holder)),
     Held => fixed("held", 7, true, 0).by(|l| time(l.since?)),
     Expiry => fixed("expires in", EXPIRY, false, 0).by(|l| time(l.expires?)),
-    Attempts => fixed("attempts", 9, true, 3).by(|l| number(l.attempts? as f64)),
+    Attempts => fixed("attempts", 9, true, 2).by(|l| number(l.attempts? as f64)),
     Backend => fixed("backend", 8, true, 5),
     Payload => growing("payload", 24, 400, 0),
 });
