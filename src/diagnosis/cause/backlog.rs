@@ -15,7 +15,7 @@ use crate::diagnosis::state::jobs::type_flow::{outflow, types_that_ran};
 use crate::model::constants::{
     GROWTH_JOBS, GROWTH_SHARE, LINGERS_S, MOVES_WITHIN_S, SKIPPED_TYPE, SMALLEST_BACKLOG, WAITS_S,
 };
-use crate::model::{Attempts, InAndOut, TypeCount};
+use crate::model::{Attempts, InAndOut, Slowed, TypeCount};
 
 const FLOOD_SHARE: f64 = 0.8;
 /// If this many times as many jobs arrive as get done, that's more than an overload.
@@ -80,11 +80,19 @@ pub(in crate::diagnosis) fn does_table_grow(facts: Facts<'_>) -> Result<bool, &'
         && arrived - ended > (GROWTH_SHARE * ended).max(GROWTH_JOBS / Attempts::RATE_SPAN_S))
 }
 
-/// A long line behind a slow type is no flood, and giving it up wouldn't help.
+/// A long line behind a slow type is no flood, and giving it up wouldn't help. Nor is a line that grows only because its own jobs
+/// have become slow.
 pub(super) fn slower_type_or_flood(line: &Line<'_>, growth: Option<&Growth>) -> Option<Blame> {
     let slower = slower::find(line);
+    // At their usual pace, the workers would keep up with these arrivals.
+    let explains_growth = |slowed: Slowed| {
+        let rates = growth.and_then(|growth| growth.rates);
+        rates.is_some_and(|rates| rates.arrived * slowed.usual_s < rates.done * slowed.run_s)
+    };
     if let Some(flood) = flood(line, growth)
-        && slower.as_ref().is_none_or(|it| it.job_type == flood.job_type || it.slowed.run_s < WAITS_S)
+        && slower.as_ref().is_none_or(|it| {
+            it.slowed.run_s < WAITS_S || it.job_type == flood.job_type && !explains_growth(it.slowed)
+        })
     {
         return Some(Blame::Flood { job_type: flood.job_type.clone() });
     }
