@@ -528,6 +528,42 @@ fn the_sentence_of_a_flood_has_its_type_and_its_direction() {
 }
 
 #[test]
+fn a_backlog_that_slower_runs_explain_is_no_flood() {
+    let verdict = |arrived: f64| {
+        let mut app = connected(setup());
+        for second in END - 20..=END {
+            let ready = 1_200 + (arrived - 2.0) as u64 * (second + 20 - END);
+            let mut sample = flowing(second, arrived, 2.0, 0);
+            sample.counts.ready = Reading::exact(ready, sample.taken_at);
+            sample.vitals.oldest_ready = Reading::exact(Some(90.0), sample.taken_at);
+            sample
+                .groups
+                .by_type
+                .insert(JobState::Ready, looked(second, false, &[("letter", ready, Some(90.0))]));
+            let wake = Wake::new("pgwake_work", 10);
+            send(&mut app, second as f64, Event::Wake(wake));
+            let record = TypeRecord {
+                job_type: "letter".to_owned(),
+                run_s: Some(6.0),
+                usual_run_s: Some(0.3),
+                last_success: Some(sample.taken_at),
+                ..TypeRecord::default()
+            };
+            sample.activity.past =
+                Reading::exact(Past { types: vec![record], ..Past::default() }.into(), sample.taken_at);
+            let running =
+                Lease { job_type: "letter".to_owned(), ..lease(second, second, "mail-worker-3", 0, 60) };
+            hold(&mut sample, vec![running], &[]);
+            send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        }
+        app.diagnosis(end()).detail
+    };
+    // At their usual pace, the workers would do 40 jobs a second.
+    assert!(verdict(10.0).contains("runs take 6.0s, usually 0.3s"), "{}", verdict(10.0));
+    assert!(verdict(100.0).contains("mostly letter"), "{}", verdict(100.0));
+}
+
+#[test]
 fn after_the_pause_of_a_whole_queue_waits_count_from_its_end() {
     let level = |resumed_s: i64| {
         let app = after(|t, s| {
