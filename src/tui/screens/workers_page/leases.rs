@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::{Place, Section, dim_lines};
+use super::{Place, Section, age_note, dim_lines};
 use crate::model::{Lease, RowLocks, Sample, Screen};
 use crate::text::{count, counted, fit};
 use crate::tui::paint::{self, Piece, shorten_middle};
@@ -13,9 +13,7 @@ use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::figures::Axis;
 use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry, held_text, sampled_at};
-use crate::tui::widgets::reading::{
-    empty_list, format_count, format_reading, is_old, row_role, title_note,
-};
+use crate::tui::widgets::reading::{empty_list, format_count, format_reading, is_old, row_role};
 use crate::tui::{Role, Ui};
 
 /// Workers take the first due rows, and none of those is locked.
@@ -108,7 +106,7 @@ fn title_notes(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     pieces.extend(filter_title(ui, List::Leases));
     let Some(s) = ui.app.sample() else { return pieces };
     pieces.extend(held_and_expired(ui, s));
-    pieces.extend(title_note(ui, s.shown_leases()));
+    pieces.extend(age_note(ui, s.shown_leases()));
     if filtered == 0 && ui.app.shows_payloads() {
         pieces.push(ui.piece(" · payloads are on", Role::Dim));
     }

@@ -9,12 +9,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use crate::config::keys::Action;
+use crate::model::Reading;
 use crate::text::wrap;
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen};
 use crate::tui::widgets::column_widths::least_room;
 use crate::tui::widgets::figures::{self, Axis};
+use crate::tui::widgets::reading::title_note;
 use crate::tui::widgets::rows::Rows;
 use crate::tui::{Role, Ui, panes};
 use budget::{Budget, Share, Wants};
@@ -141,6 +143,12 @@ impl Section {
             ui.zones.borrow_mut().add(heading, Msg::Key(*key));
         }
     }
+}
+
+/// How old a list's rows are. Without any, the text for the empty list has the reason.
+fn age_note<T>(ui: Ui<'_>, reading: &Reading<T>) -> Option<Piece> {
+    reading.value()?;
+    title_note(ui, reading)
 }
 
 fn dim_lines(ui: Ui<'_>, text: &str, cells: u16) -> Rows {

@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::Section;
+use super::{Section, age_note};
 use crate::diagnosis::{Level, Problem, describe_notify_lock};
 use crate::model::{
     Quality, Sample, Screen, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind,
@@ -15,7 +15,7 @@ use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
-use crate::tui::widgets::reading::{empty_list, format_reading, row_role, title_note};
+use crate::tui::widgets::reading::{empty_list, format_reading, row_role};
 use crate::tui::{Role, Ui};
 
 /// Without the focus, the sessions that only listen are counted, and not listed. The others come first, so a click finds its row.
@@ -142,7 +142,7 @@ fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
             pieces.push(ui.piece(format!(" · {transactions} over {limit}"), Role::Warn));
         }
     }
-    pieces.extend(title_note(ui, &s.sessions));
+    pieces.extend(age_note(ui, &s.sessions));
     pieces
 }
 

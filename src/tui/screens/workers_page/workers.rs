@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 
 use super::leases::NO_LOCK;
-use super::{Place, Section};
+use super::{Place, Section, age_note};
 use crate::model::{
     BudgetState, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence, WorkerState,
 };
@@ -102,6 +102,7 @@ fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
         false if s.workers.trouble() == Some(&Trouble::Missing) => {
             pieces.push(ui.piece(" · no table for their reports", Role::Dim));
         }
+        false if list.is_empty() => pieces.extend(age_note(ui, &s.workers)),
         false => pieces.extend(title_note(ui, &s.workers)),
     }
     pieces
