@@ -129,7 +129,7 @@ fn a_worker_behind_a_table_lock_is_dead_only_when_its_limit_has_passed_again() {
         keys(&mut app, "4");
         let shown = text(&app, SIZE);
         assert_eq!(
-            (shown.contains("dead 3m ago"), offers_release),
+            (shown.contains("silent 3m"), offers_release),
             (is_dead, is_dead),
             "{unlocked_s}: {shown}"
         );
@@ -144,7 +144,7 @@ fn a_worker_that_was_dead_before_the_lock_stays_dead() {
     lock_table(&mut sample, 100);
     send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     keys(&mut app, "4");
-    assert!(line_with(&app, SIZE, " w1 ").contains("dead 3m ago"), "{}", text(&app, SIZE));
+    assert!(line_with(&app, SIZE, " w1 ").contains("silent 3m"), "{}", text(&app, SIZE));
     assert!(line_with(&app, SIZE, " w2 ").contains("waits for pid 22417"));
 }
 

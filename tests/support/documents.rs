@@ -81,7 +81,7 @@ pub fn libraries() -> String {
          * **Claim success** is [an estimate](claims-and-reconnects.md#claim-success) that needs `pg_stat_statements`. \
          \"with one queue\" means that several queues also need `pg_stat_statements.track = all`.\n\
          * **The last three** are evidence for [the verdict](../verdict.md). Without the times, pgwake has to watch for a while. \
-         Without a record of workers, it can't prove that one is dead.\n\n\
+         Without a record of workers, it can't see that one has fallen silent.\n\n\
          An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
          of a [large table](../large-tables.md) exact.\n\n\
          If a database has several kinds of queues, give `--profile` or `--queue` to a command that changes jobs.\n\n\

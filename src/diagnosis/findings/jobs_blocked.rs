@@ -178,8 +178,7 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
         return format!("{what}, which {holder} holds{}", if by.is_stuck { " but won't free" } else { "" });
     };
     let worker = match &by.worker {
-        Some(worker) if is_dead(facts, by) => format!("{worker} is dead"),
-        None if by.is_stuck => "its worker is gone".to_owned(),
+        None if by.is_stuck => "its worker is probably gone".to_owned(),
         Some(worker) => about_holder(facts, worker, by),
         None => "whether its worker lives isn't recorded".to_owned(),
     };
@@ -194,6 +193,7 @@ fn about_holder(facts: Facts<'_>, worker: &str, by: &Obstacle) -> String {
     };
     match facts.about_doubt(worker, status) {
         Some(doubt) => doubt,
+        None if by.is_stuck => format!("{worker} is probably gone"),
         None if status.state() == WorkerState::Active => format!("{worker} is alive"),
         None => format!("whether {worker} lives isn't recorded"),
     }

@@ -1,4 +1,4 @@
-//! A worker that's proven to be gone still holds leases, so no other worker runs those jobs.
+//! A worker that counts as dead still holds leases, so no other worker runs those jobs.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,6 @@ use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rescue::about_wait_for_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::state::workers::records::{why_deaths_are_unseen, why_heartbeats_are_unread};
-use crate::diagnosis::state::workers::words::describe_death;
 
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::words::with_job;
@@ -17,8 +16,8 @@ use crate::text::counted;
 finding! {
     name: "worker-gone",
     title: "a dead worker holds jobs",
-    when_over: "no dead worker holds jobs any more",
-    fires_when: "a worker that's dead or was restarted still holds leases",
+    when_over: "no dead or silent worker holds jobs any more",
+    fires_when: "a worker that's dead, was restarted or has stopped its heartbeats still holds leases",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,
@@ -46,7 +45,7 @@ fn judge(facts: Facts<'_>) -> Judged {
             None => Judged::lacking(why),
         };
     }
-    let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
+    let Some(((_, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
         return Judged::good(if s.activity.are_leases_cut {
             "none among the leases that were read"
         } else {
@@ -69,8 +68,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         format!("its {jobs}")
     };
-    let detail = format!("{} · {whose} can't run {until}{others}", describe_death(*death, name));
-    let judged = with_job(Judged::bad(jobs).because(detail).about_leases(facts), leases.first().copied());
+    let detail = format!("{} · {whose} can't run {until}{others}", facts.about_death(leases[0]));
+    let title = (!death.is_proven()).then_some("a silent worker holds jobs");
+    let judged = Judged { title, ..Judged::bad(jobs) }.because(detail).about_leases(facts);
+    let judged = with_job(judged, leases.first().copied());
     super::as_cause_if(
         stuck::is_owed_for(
             facts,

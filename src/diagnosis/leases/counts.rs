@@ -12,7 +12,7 @@ use crate::model::{Reading, Sample};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LeaseCounts {
-    /// Their worker is proven to be gone.
+    /// Their worker counts as dead.
     pub orphaned: u64,
     /// The others whose lease has ended.
     pub expired: u64,
@@ -41,7 +41,7 @@ pub(crate) struct StuckLeases {
     pub by_holder: HashMap<String, Level>,
     pub types: HashSet<String>,
     /// The jobs whose worker is proven to be gone.
-    pub orphans: HashSet<String>,
+    pub of_dead_workers: HashSet<String>,
     /// A lower bound if not all leases were read, unless all of them have expired.
     pub counts: Reading<LeaseCounts>,
 }
@@ -66,9 +66,11 @@ pub(in crate::diagnosis) fn stuck_leases(facts: Facts<'_>) -> StuckLeases {
     for lease in facts.sample.leases.value().into_iter().flatten() {
         let standing = judge.standing(lease);
         let level = match standing {
-            Standing::Orphaned(_) => {
+            Standing::Orphaned(death) => {
                 counts.orphaned += 1;
-                stuck.orphans.insert(lease.id.clone());
+                if death.is_proven() {
+                    stuck.of_dead_workers.insert(lease.id.clone());
+                }
                 Level::Critical
             }
             Standing::Expired => {

@@ -1,4 +1,4 @@
-//! Is a lease stuck? It's *abandoned* only with proof: its worker is gone, or its end has passed. Otherwise it's *long* if its job has
+//! Is a lease stuck? It's *abandoned* only if its worker counts as dead, or its end has passed. Otherwise it's *long* if its job has
 //! run, or has sent no heartbeat, for longer than its limit. That's only a comparison.
 //!
 //! The limit comes from the best source that there is:
@@ -31,7 +31,7 @@ const LONGEST_BACKLOG_S: f64 = 6.0 * 3_600.0;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
-    /// Its worker is proven to be gone.
+    /// Its worker counts as dead.
     Orphaned(Death),
     /// The lease has ended. Its worker may live.
     Expired,

@@ -46,7 +46,8 @@ pub(crate) fn describe<'a>(facts: Facts<'a>, leases: &[&'a Lease], jobs: usize) 
 fn ground_of(facts: Facts<'_>, lease: &Lease, standing: Standing) -> (Ground, String) {
     let status = facts.roster().of_lease(lease);
     let ground = match (standing, status.state()) {
-        (Standing::Orphaned(_), _) => Ground::Gone,
+        (Standing::Orphaned(death), _) if death.is_proven() => Ground::Gone,
+        (Standing::Orphaned(_), _) => Ground::MayBeGone,
         (Standing::Long(run), _) if matches!(run.limit.basis, Basis::ReplacedHolder) => {
             Ground::ProbablyGone
         }

@@ -16,7 +16,6 @@ use crate::diagnosis::state::facts::{Facts, describe_locker};
 use crate::diagnosis::state::limits::held_s;
 use crate::diagnosis::state::workers::presence::why_probably_no_worker;
 use crate::diagnosis::state::workers::records::about_mover;
-use crate::diagnosis::state::workers::words::describe_death;
 use crate::model::{
     Cause, Death, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
 };
@@ -201,16 +200,14 @@ fn lease_of(job: &JobFacts, facts: Facts<'_>) -> Lease {
 fn explain_abandoned(lease: &Lease, death: Option<Death>, facts: Facts<'_>) -> Why {
     let holder = &lease.holder;
     let left = lease.expires.map(|expires| (expires - facts.sample.taken_at).as_seconds_f64());
-    if let Some(death) = death
-        && !lease.is_expired(facts.sample.taken_at)
-    {
+    if death.is_some() && !lease.is_expired(facts.sample.taken_at) {
         let ends =
             left.map_or_else(|| "has no known end".to_owned(), |left| format!("expires in {}", age(left)));
-        let text = format!("{}, and its lease {ends}", describe_death(death, holder));
+        let text = format!("{}, and its lease {ends}", facts.about_death(lease));
         return because(worker_gone::FINDING.name, text).helps(JobAction::Release);
     }
     let whose = match death {
-        Some(Death::Lapsed) => format!("{}, its lease", describe_death(Death::Lapsed, holder)),
+        Some(Death::Silent) => format!("{}, its lease", facts.about_death(lease)),
         _ => format!("the lease of {holder}"),
     };
     let overdue_s = -left.unwrap_or(0.0);

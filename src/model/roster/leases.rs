@@ -13,7 +13,7 @@ const SAME_START: TimeDelta = TimeDelta::milliseconds(200);
 /// A library may round the time of a lock down, or take it just before it connects.
 const SAME_CONNECT: TimeDelta = TimeDelta::seconds(2);
 
-/// The parts of a lease, or of a holder's sums, that can prove a death.
+/// The parts of a lease, or of a holder's sums, that can show a death.
 #[derive(Clone, Copy)]
 struct Held<'a> {
     holder: &'a str,
@@ -22,13 +22,13 @@ struct Held<'a> {
 }
 
 impl Roster {
-    /// The strongest evidence comes first: a proof, then what speaks against the worker, then what speaks for it.
+    /// The strongest evidence comes first: a death, then what speaks against the worker, then what speaks for it.
     pub(crate) fn of_lease(&self, lease: &Lease) -> WorkerStatus {
         let worker = self.find(&lease.holder);
         let heartbeat = worker.and_then(RosterEntry::last_heartbeat).max(last_renewal(&self.ways, lease));
         let last_sign = heartbeat.max(lease.known_start());
         if let Some(death) = self.death_of_lease(lease) {
-            return WorkerStatus { evidence: WorkerEvidence::Proof(death), since: last_sign };
+            return WorkerStatus { evidence: WorkerEvidence::Dead(death), since: last_sign };
         }
         if lease.run.has_successor {
             return WorkerStatus { evidence: WorkerEvidence::HasSuccessor, since: lease.known_start() };
@@ -68,32 +68,44 @@ impl Roster {
             || self.ways.leases_follow_heartbeats() && lease.expires.is_some()
     }
 
-    /// The proof that the process which took this lease is gone.
+    /// Why the process that took this lease counts as dead.
     pub(crate) fn death_of_lease(&self, lease: &Lease) -> Option<Death> {
         let held = Held { holder: &lease.holder, since: lease.since, expires: lease.expires };
-        self.death(held).or(lease.run.has_lost_lock.then_some(Death::Unlocked))
+        match self.death(held) {
+            Some(death) if death.is_proven() => Some(death),
+            _ if lease.run.has_lost_lock => Some(Death::Unlocked),
+            by_silence => by_silence,
+        }
     }
 
-    /// Whether a worker that's proven to be gone may hold leases.
+    /// Whether a worker that counts as dead may hold leases.
     pub(crate) fn has_dead_holder(&self, sample: &Sample) -> bool {
         sample.holders.value().into_iter().flatten().any(|holder| self.death_of(holder).is_some())
     }
 
-    /// The proof that a holder is gone, by its sums. They also cover the leases that weren't listed.
+    /// Why a holder counts as dead, by its sums. They also cover the leases that weren't listed.
     pub(crate) fn death_of(&self, holder: &Holder) -> Option<Death> {
         self.death(Held { holder: &holder.name, since: holder.oldest_since, expires: holder.next_expiry })
     }
 
+    /// A proof comes first.
     fn death(&self, held: Held<'_>) -> Option<Death> {
-        if self.is_dead(held.holder) || self.has_outlived_all(held) {
-            return Some(Death::Dead);
+        let is_dead = self.is_dead(held.holder);
+        if is_dead && self.rows_of(held.holder).all(|row| row.cause_of_death().is_proven()) {
+            return Some(Death::SessionGone);
         }
         let first_start = self.rows_of(held.holder).filter_map(RosterEntry::process_start).min();
         if first_start.zip(held.since).is_some_and(|(start, since)| since + SAME_START < start) {
             return Some(Death::Restarted);
         }
+        if is_dead {
+            return Some(Death::Silent);
+        }
+        if self.has_outlived_all(held) {
+            return Some(Death::AllSilent);
+        }
         let has_expired = held.expires.is_some_and(|at| at <= self.taken_at && !self.does_lock_explain(at));
-        (has_expired && self.ways.leases_follow_heartbeats()).then_some(Death::Lapsed)
+        (has_expired && self.ways.leases_follow_heartbeats()).then_some(Death::Silent)
     }
 
     /// Where a job doesn't name its worker: whether a worker has died, and every live one started after the job did.

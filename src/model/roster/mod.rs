@@ -10,8 +10,8 @@
 //! | unknown | nothing is recorded about it, or a lock on the table explains its silence |
 //!
 //! Example: a worker sends a heartbeat each minute, and its library gives up on it after five. Three minutes after a kill it's silent,
-//! and still counts as alive in the metrics. Only a [`Death`] changes what an action may do, because a worker without a session may
-//! still run its job.
+//! and still counts as alive in the metrics. Only a proven [`Death`] changes what an action may do, because a worker without a
+//! heartbeat may still run its job.
 
 mod events;
 mod figures;

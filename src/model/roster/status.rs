@@ -10,17 +10,27 @@ pub(crate) enum WorkerState {
     Unknown,
 }
 
-/// The proof that a lease's worker is gone. Nothing else spares a person the typed confirmation of a release.
+/// Why a worker counts as dead in alerts and figures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Death {
-    /// Its registered session has ended, or the limit for its heartbeats has passed.
-    Dead,
+    /// Its registered session has ended.
+    SessionGone,
     /// Another process runs under its name.
     Restarted,
-    /// The lease follows a heartbeat, and has expired.
-    Lapsed,
     /// Nobody holds the lock that goes with the job.
     Unlocked,
+    /// The limit for its heartbeats has passed, or a lease that follows them has expired.
+    Silent,
+    /// The job doesn't name its worker, and every worker that could hold it is beyond its limit for heartbeats.
+    AllSilent,
+}
+
+impl Death {
+    /// Only a proof spares a person the warning before a release. Many libraries stop their heartbeats at SIGTERM, and then
+    /// finish their jobs.
+    pub(crate) fn is_proven(self) -> bool {
+        matches!(self, Self::SessionGone | Self::Restarted | Self::Unlocked)
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -32,7 +42,7 @@ pub(crate) enum WorkerEvidence {
     OthersRestarted,
     /// It holds a job, and its name now claims only as a newer process. Two processes may share a name.
     HasSuccessor,
-    Proof(Death),
+    Dead(Death),
     /// It has removed its row.
     SignedOff,
     /// The session with its name has ended. It may still run its job.
@@ -66,14 +76,14 @@ impl WorkerStatus {
         match self.evidence {
             Heartbeat | Claim => WorkerState::Active,
             MissedHeartbeats | OthersRestarted | HasSuccessor => WorkerState::Silent,
-            Proof(_) | SignedOff | SessionEnded | AllSessionsEnded => WorkerState::Gone,
+            Dead(_) | SignedOff | SessionEnded | AllSessionsEnded => WorkerState::Gone,
             SomeSessionEnded | BehindLock | Unread | Nothing => WorkerState::Unknown,
         }
     }
 
     pub(crate) fn death(self) -> Option<Death> {
         match self.evidence {
-            WorkerEvidence::Proof(death) => Some(death),
+            WorkerEvidence::Dead(death) => Some(death),
             _ => None,
         }
     }

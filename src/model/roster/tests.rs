@@ -72,7 +72,7 @@ fn a_killed_worker_is_silent_before_its_limit_has_passed() {
         let status = roster.find("w1").unwrap().status;
         assert_eq!((status.state(), status.since), (state, Some(at(0))), "{second}");
         assert_eq!(sample.workers_alive().value(), Some(&usize::from(counts_as_alive)));
-        assert_eq!(roster.death_of_lease(&lease("w1", 0)), (!counts_as_alive).then_some(Death::Dead));
+        assert_eq!(roster.death_of_lease(&lease("w1", 0)), (!counts_as_alive).then_some(Death::Silent));
     }
 }
 

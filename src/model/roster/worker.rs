@@ -99,6 +99,12 @@ impl RosterEntry {
         self.listing == Listing::Dead
     }
 
+    /// For a worker that [`Self::is_dead`].
+    pub(super) fn cause_of_death(&self) -> Death {
+        let has_lost_session = self.report().is_some_and(|row| row.connected == Some(false));
+        if has_lost_session { Death::SessionGone } else { Death::Silent }
+    }
+
     /// Whether it has never had a row.
     pub(crate) fn is_known_by_leases(&self) -> bool {
         self.listing == Listing::Never
@@ -184,7 +190,7 @@ impl RosterEntry {
                 by_row(WorkerEvidence::SignedOff)
             }
             Listing::Removed(at) => WorkerStatus::new(WorkerEvidence::SignedOff, at),
-            Listing::Dead => by_row(WorkerEvidence::Proof(Death::Dead)),
+            Listing::Dead => by_row(WorkerEvidence::Dead(self.cause_of_death())),
             _ if self.is_behind_lock && (has_missed_beats(now) || !record.lived_at(now)) => {
                 by_row(WorkerEvidence::BehindLock)
             }

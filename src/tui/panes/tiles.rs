@@ -125,7 +125,7 @@ fn leases(page: &mut Page<'_>, facts: Facts<'_>) {
     let reading = page.ui.app.lease_counts(page.ui.now);
     if let Some(leases) = reading.value() {
         page.fields([
-            ("abandoned", format!("{}: the worker is gone", count(leases.orphaned))),
+            ("abandoned", format!("{}: the worker is silent or gone", count(leases.orphaned))),
             ("expired", format!("{}: the lease has ended, but its worker may live", count(leases.expired))),
             ("long", format!("{}: held far longer than usual, or than allowed", count(leases.long))),
         ]);

@@ -68,7 +68,7 @@ const GLOSSARY: [(&str, Role, &str); 14] = [
     ("ready", Role::Text, "due, and waiting for a worker"),
     ("claim", Role::Text, "a worker takes a job"),
     ("lease", Role::Text, "a worker's hold on a running job"),
-    ("abandoned", Role::Text, "its worker is gone, or its lease has ended"),
+    ("abandoned", Role::Text, "its worker is silent or gone, or its lease has ended"),
     ("stuck", Role::Text, "abandoned, or held far longer than usual"),
     ("release", Role::Text, "take a lease away, so that the job runs again"),
     ("wake-up", Role::Text, "a NOTIFY that tells workers to look for jobs"),

@@ -111,10 +111,11 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine, cells: usize) 
             None => ui.piece("● alive", Role::Ok),
         },
         WorkerEvidence::MissedHeartbeats
+        | WorkerEvidence::Dead(Death::Silent | Death::AllSilent)
         | WorkerEvidence::OthersRestarted
         | WorkerEvidence::HasSuccessor => missing(format!("silent {}", age(seconds))),
-        WorkerEvidence::Proof(Death::Unlocked) => missing("lost lock".to_owned()),
-        WorkerEvidence::Proof(_) => missing(format!("dead {}", ago(seconds))),
+        WorkerEvidence::Dead(Death::Unlocked) => missing("lost lock".to_owned()),
+        WorkerEvidence::Dead(_) => missing(format!("dead {}", ago(seconds))),
         WorkerEvidence::SignedOff | WorkerEvidence::SessionEnded | WorkerEvidence::AllSessionsEnded => {
             let text = format!("left {}", ago(seconds));
             if line.holds_leases() { missing(text) } else { ui.piece(text, Role::Dim) }

@@ -342,7 +342,7 @@ async fn solid_queue_jobs_are_stuck_only_if_no_live_job_has_their_key() {
 
     sql(&scene.client, "update solid_queue_processes set last_heartbeat_at = now() - interval '1 hour'")
         .await;
-    scene.assert_job_says("2", &["Import/feed", "job 1", "worker-gone is dead"]);
+    scene.assert_job_says("2", &["Import/feed", "job 1", "worker-gone has sent no heartbeat for"]);
 
     sql(&scene.client, "truncate solid_queue_claimed_executions").await;
     scene.assert_verdict(

@@ -1,23 +1,12 @@
 //! Words for what the roster has against a worker. The verdict, the dialogs and the commands share them.
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Death, Holder, WorkerEvidence, WorkerState, WorkerStatus};
+use crate::model::{Death, Holder, Lease, WorkerEvidence, WorkerState, WorkerStatus};
 use crate::text::{age, ago};
 
 const RESTARTED_SINCE: &str = "all workers have restarted since";
 /// A release doesn't help while no worker takes the jobs.
 pub(in crate::diagnosis) const START_WORKERS: &str = "start the workers";
-
-pub(in crate::diagnosis) fn describe_death(death: Death, holder: &str) -> String {
-    match death {
-        Death::Dead => format!("{holder} is dead"),
-        Death::Restarted => format!("{holder} was restarted"),
-        Death::Unlocked => format!("{holder} has lost its lock"),
-        // Profiles use such words where the worker's row is gone.
-        Death::Lapsed if holder.is_empty() || holder.starts_with("no ") => "a worker is gone".to_owned(),
-        Death::Lapsed => format!("{holder} has stopped sending heartbeats"),
-    }
-}
 
 /// How sure it is that a worker in doubt has gone, short of a proof.
 pub(in crate::diagnosis) fn how_likely_gone(status: WorkerStatus) -> &'static str {
@@ -34,8 +23,20 @@ impl Facts<'_> {
         let seconds = status.since.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
         let name = if Holder::is_name(holder) { holder } else { "the worker" };
         Some(match status.evidence {
-            WorkerEvidence::Proof(death) => describe_death(death, holder),
-            WorkerEvidence::MissedHeartbeats => {
+            WorkerEvidence::Dead(Death::SessionGone) => format!("{holder} is dead"),
+            WorkerEvidence::Dead(Death::Restarted) => format!("{holder} was restarted"),
+            WorkerEvidence::Dead(Death::Unlocked) => format!("{holder} has lost its lock"),
+            WorkerEvidence::Dead(Death::AllSilent) => {
+                "every possible holder has stopped its heartbeats".to_owned()
+            }
+            // Profiles use such words where the worker's row is gone.
+            WorkerEvidence::Dead(Death::Silent) if holder.is_empty() || holder.starts_with("no ") => {
+                "the worker is no longer registered".to_owned()
+            }
+            WorkerEvidence::Dead(Death::Silent) if status.since.is_none() => {
+                format!("{name} has stopped its heartbeats")
+            }
+            WorkerEvidence::Dead(Death::Silent) | WorkerEvidence::MissedHeartbeats => {
                 format!("{name} has sent no heartbeat for {}", age(seconds))
             }
             WorkerEvidence::OthersRestarted => RESTARTED_SINCE.to_owned(),
@@ -52,6 +53,11 @@ impl Facts<'_> {
                 return None;
             }
         })
+    }
+
+    /// The evidence against the holder of an orphaned lease.
+    pub(in crate::diagnosis) fn about_death(&self, lease: &Lease) -> String {
+        self.about_doubt(&lease.holder, self.roster().of_lease(lease)).unwrap_or_default()
     }
 
     /// Says so if all workers have left or are silent, although their rows may still count as alive.

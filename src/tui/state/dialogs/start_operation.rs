@@ -117,7 +117,7 @@ pub(in crate::tui::state) fn add_known_deaths(app: &App, preview: &mut Preview, 
     let assessment = queue.assess(facts, now.mono);
     let mut orphans = HashMap::new();
     for lease in facts.sample.leases.current().into_iter().flatten() {
-        if assessment.stuck_leases.orphans.contains(&lease.id) {
+        if assessment.stuck_leases.of_dead_workers.contains(&lease.id) {
             orphans.insert(&lease.id, lease);
         }
     }
