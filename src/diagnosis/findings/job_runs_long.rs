@@ -34,7 +34,7 @@ finding! {
     }),
     rows: Rows::By(stuck_jobs::long),
     leads_to: LeadsTo::Leases,
-    remedies: &[Remedy::Release, Remedy::GiveUp],
+    remedies: &[Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -31,7 +31,7 @@ finding! {
     folds: Folds::Under(Finding::stops_queue),
     rows: Rows::By(rows::all_running),
     leads_to: LeadsTo::Leases,
-    remedies: &[Remedy::Release, Remedy::GiveUp],
+    remedies: &[Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -8,5 +8,4 @@ pub(super) mod restart;
 pub(super) mod rows;
 pub(super) mod second_run;
 pub(crate) mod standing;
-mod stop;
 pub(super) mod uncompared;

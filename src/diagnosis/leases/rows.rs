@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use super::restart::restart_advice;
 use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
-use super::stop::would_free_slots;
 use super::uncompared::uncompared_runs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{StuckJobs, Summary};
@@ -93,7 +92,6 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     };
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
     row.damage = format!("{held}; {compared}");
-    row.frees_slots = would_free_slots(facts, &leases);
     vec![Summary { stuck: Some(stuck), ..unless_alive(facts, &leases, row) }]
 }
 
@@ -132,14 +130,11 @@ pub(in crate::diagnosis) fn forgotten(facts: Facts<'_>, row: Summary) -> Vec<Sum
 }
 
 /// The row of a standstill, in which every running job has a part. Its workers may be alive, so it leads to a look.
-pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
     let leases: Vec<&Lease> = facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)).collect();
     if leases.is_empty() {
         return vec![row];
     }
-    let mut judge = LeaseJudge::new(facts);
-    let are_all_long = leases.iter().all(|lease| matches!(judge.standing(lease), Standing::Long(_)));
-    row.frees_slots = are_all_long && would_free_slots(facts, &leases);
     vec![Summary { stuck: Some(collect(&leases, false)), ..unless_alive(facts, &leases, row) }]
 }
 

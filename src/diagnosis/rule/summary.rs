@@ -7,7 +7,7 @@ use super::remedy::Remedy;
 use super::since::Since;
 use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Holder, JobAction, JobMatch};
+use crate::model::{Holder, JobAction, JobMatch, JobState, Which};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Summary {
@@ -36,8 +36,6 @@ pub(crate) struct Summary {
     pub is_shrinking: bool,
     /// Whether the jobs of the set can never succeed. Only they and a flood are worth giving up.
     pub is_hopeless: bool,
-    /// Whether giving up the stuck jobs would kill them, so that the jobs behind them start.
-    pub frees_slots: bool,
     /// Those of its finding that fit this row, the best first.
     pub remedies: Vec<Remedy>,
     /// Whether the failed jobs needn't wait for a fix.
@@ -110,20 +108,28 @@ impl Summary {
         self.remedies = self.remedies.iter().copied().filter(|remedy| self.has_target(*remedy)).collect();
     }
 
-    /// The stuck jobs, if a give-up on this row takes them. Otherwise it takes the jobs that wait.
-    pub(crate) fn stuck_to_give_up(&self) -> Option<&StuckJobs> {
-        let is_for_waiting =
-            (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some();
-        self.stuck.as_ref().filter(|_| self.frees_slots || !is_for_waiting)
+    /// The jobs that the key of an action takes on this row.
+    pub(crate) fn target(&self, action: JobAction) -> Option<Which> {
+        if action == JobAction::GiveUp {
+            if let Some(id) = &self.running_job {
+                return Some(Which::Job(id.clone()));
+            }
+            if let Some(stuck) = self.stuck.as_ref().filter(|_| !self.is_worth_giving_up()) {
+                let running = JobMatch { live: true, ..JobMatch::in_state(JobState::Running) };
+                return Some(Which::Listed(JobMatch { ids: Some(stuck.ids.clone()), ..running }));
+            }
+        }
+        self.jobs_for(action).map(Which::All)
+    }
+
+    fn is_worth_giving_up(&self) -> bool {
+        (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some()
     }
 
     fn has_target(&self, remedy: Remedy) -> bool {
         match remedy.key() {
             Action::Terminate => self.idle_session.is_some(),
-            Action::Job(JobAction::GiveUp) => {
-                self.frees_slots
-                    || (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some()
-            }
+            Action::Job(JobAction::GiveUp) => self.is_worth_giving_up(),
             Action::Job(action) => self.jobs_for(action).is_some(),
             _ => true,
         }
@@ -136,7 +142,7 @@ impl Summary {
                 self.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned || stuck.are_workers_replaced)
             }
             Remedy::Retry => self.may_retry,
-            Remedy::GiveUp => self.frees_slots || self.is_flood && !self.is_shrinking,
+            Remedy::GiveUp => self.is_flood && !self.is_shrinking,
             // Before the fix, that would only use up attempts.
             Remedy::RunNow => !self.set.as_ref().is_some_and(|set| set.has_failed),
             Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause => true,

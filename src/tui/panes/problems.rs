@@ -130,9 +130,6 @@ fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
         Remedy::RunNow => "run the waiting retries now, after the fix".to_owned(),
         Remedy::GiveUp => match &summary.running_job {
             Some(id) => format!("give up job {id}"),
-            None if summary.frees_slots => {
-                format!("stop {}, to free their slots", counted(summary.stuck.as_ref()?.jobs, "stuck job"))
-            }
             None => "give up the waiting jobs of this problem".to_owned(),
         },
     })

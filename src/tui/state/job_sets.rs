@@ -121,24 +121,13 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
         return Err("other workers may run these jobs by now; return to the present first".to_owned());
     }
     let row = app.problem_for(action).or(app.selected_problem());
-    if action == JobAction::GiveUp
-        && let Some(id) = row.and_then(|row| row.summary.running_job.clone())
-    {
-        return Ok(Which::Job(id));
-    }
-    if let (JobAction::GiveUp, Some(stuck)) = (action, row.and_then(|row| row.summary.stuck_to_give_up())) {
-        if app.frozen.is_some() {
-            return Err("these jobs may be running anew by now; return to the present first".to_owned());
+    match row.and_then(|row| row.summary.target(action)) {
+        Some(Which::Listed(_)) if app.frozen.is_some() => {
+            Err("these jobs may be running anew by now; return to the present first".to_owned())
         }
-        return Ok(Which::Listed(JobMatch {
-            ids: Some(stuck.ids.clone()),
-            live: true,
-            state: Some(JobState::Running),
-            ..JobMatch::default()
-        }));
+        Some(which) => Ok(which),
+        None => Err(format!("the selected problem has no jobs to {}", action.word())),
     }
-    let only = row.and_then(|row| row.summary.jobs_for(action));
-    only.map(Which::All).ok_or_else(|| format!("the selected problem has no jobs to {}", action.word()))
 }
 
 /// All jobs that the list stands for. A filter narrows that to what the person sees.

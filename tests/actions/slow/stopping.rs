@@ -25,12 +25,13 @@ async fn hung_oban() -> Table {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_verdict_offers_to_stop_hung_jobs_and_takes_only_them_after_a_typed_count() {
+async fn x_is_not_offered_for_hung_jobs_but_takes_only_them_after_a_typed_count() {
     let table = hung_oban().await;
     let node = table.db.connect().await;
     run(&node, "listen \"public.oban_insert\"").await;
     let mut screen = Screen::start(&[table.db.conninfo()], &[], (120, 36));
-    screen.wait("the key", |text| text.lines().nth(2).is_some_and(|line| line.contains("x give up")));
+    let text = screen.wait_for("holds 3 of 3 leases");
+    assert!(!text.lines().nth(2).unwrap().contains("x give up"), "{text}");
     screen.press("x");
     screen.wait_for("beside the first run");
     screen.press("3\r");
