@@ -31,7 +31,12 @@ fn has_options_for(only: &JobMatch) -> bool {
     let has_many_workers = only.workers.as_ref().is_some_and(|all| all.len() != 1);
     // A job with an error has failed.
     let needs_failure = only.has_failed && only.cause.is_none();
-    only.ids.is_none() && only.find.is_none() && !has_many_workers && !needs_failure && !only.is_unclaimable
+    only.ids.is_none()
+        && only.find.is_none()
+        && only.named_queue.is_none()
+        && !has_many_workers
+        && !needs_failure
+        && !only.is_unclaimable
 }
 
 fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<Utc>>) -> Vec<String> {

@@ -20,8 +20,9 @@ pub(super) fn add_facts(preview: &mut Preview, jobs: &[Matched], only: &JobMatch
     ids.dedup();
     let name = if jobs.len() == 1 { "job" } else { "such as" };
     preview.facts.push((name.to_owned(), ids.join(", ")));
-    if only.job_type.is_none() {
-        preview.facts.extend(types(jobs).map(|types| ("types".to_owned(), types)));
+    // One name may stand for a type in several named queues.
+    if jobs.iter().any(|job| job.job_type != only.type_title) {
+        add_types(preview, jobs.iter().map(|job| job.job_type.as_str()));
     }
     let mut times: Vec<DateTime<Utc>> = jobs.iter().filter_map(|job| job.added).collect();
     times.sort_unstable();
@@ -40,11 +41,11 @@ pub(super) fn clock(at: DateTime<Utc>, now: DateTime<Utc>) -> String {
     at.with_timezone(&Local).format(format).to_string()
 }
 
-/// Such as `49,980 sync, 20 mail`.
-fn types(jobs: &[Matched]) -> Option<String> {
+/// Adds a fact such as `49,980 sync, 20 mail`, from the type of each job.
+pub(super) fn add_types<'a>(preview: &mut Preview, types: impl Iterator<Item = &'a str>) {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
-    for job in jobs.iter().filter(|job| !job.job_type.is_empty()) {
-        *counts.entry(&job.job_type).or_default() += 1;
+    for name in types.filter(|name| !name.is_empty()) {
+        *counts.entry(name).or_default() += 1;
     }
     let mut counts: Vec<(&str, u64)> = counts.into_iter().collect();
     counts.sort_by_key(|(_, jobs)| Reverse(*jobs));
@@ -53,7 +54,9 @@ fn types(jobs: &[Matched]) -> Option<String> {
     if counts.len() > NAMED {
         parts.push(counted((counts.len() - NAMED) as u64, "more type"));
     }
-    (!parts.is_empty()).then(|| parts.join(", "))
+    if !parts.is_empty() {
+        preview.facts.push(("types".to_owned(), parts.join(", ")));
+    }
 }
 
 /// The burst in which most of the jobs were added, but not all. `times` are sorted.

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
 use super::batches::{NAMED, Tally};
+use super::examples::add_types;
 use super::one_job::{DECLINED, Scene, add_live, case_of, changed_text, describe};
 use crate::model::{
     ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, ListedJob, Preview, ShownJob, Sink,
@@ -19,6 +20,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     let ids = only.ids.as_deref().unwrap_or_default();
     let mut named = queue.named_jobs(session, ids).await?;
     let mut seen = HashSet::new();
+    let mut types = HashMap::new();
     for (at, id) in ids.iter().enumerate() {
         let Some(job) = named.found.remove(&at) else {
             let row = Err(scene.why_absent(&named, at));
@@ -39,6 +41,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
             None => {
                 preview.takes_live_jobs |= scene.live_warning(&job.facts).is_some();
                 preview.jobs.push(job.shown.clone());
+                types.insert(job.shown.version.clone(), job.facts.row.job_type.clone());
                 Ok(job.shown)
             }
         };
@@ -50,6 +53,8 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     if queue.has_rules(action) {
         leave_out_skipped(scene, preview).await?;
     }
+    let types = Vec::from_iter(preview.jobs.iter().filter_map(|job| types.get(&job.version)));
+    add_types(preview, types.into_iter().map(String::as_str));
     preview.target = counted(preview.jobs.len() as u64, "job");
     preview.effect = preview.effect.replacen("It ", "Each job ", 1);
     for range in TimeRange::both_of(only, scene.now).iter().filter_map(TimeRange::describe) {

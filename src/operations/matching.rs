@@ -142,6 +142,9 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
         let title = if only.type_title.is_empty() { "(no type)" } else { &only.type_title };
         text += &format!(" of type {}", clean(title));
     }
+    if let Some(name) = only.named_queue.as_ref().filter(|name| !name.is_empty()) {
+        text += &format!(" in the queue {}", clean(name));
+    }
     if let Some(workers) = &only.workers {
         let named: Vec<String> = workers.iter().take(NAMED).map(|w| clean(w)).collect();
         text += &format!(" of {}", named.join(", "));

@@ -385,10 +385,10 @@ impl Dialogue<'_> {
     }
 }
 
-/// A line for each fact about the jobs that match a filter.
+/// A line for each fact about the jobs of a filter or a list.
 fn examples(preview: &Preview) -> String {
     let mut text = String::new();
-    if matches!(preview.operation, Operation::Jobs { which: Which::All(_), .. }) {
+    if matches!(preview.operation, Operation::Jobs { which: Which::All(_) | Which::Listed(_), .. }) {
         for (name, value) in preview.facts.iter().filter(|(name, _)| name != "queue") {
             text += &format!("  {name:<8} {value}\n");
         }

@@ -128,7 +128,11 @@ impl Problem {
         if !matches!(consequence.stage, Stage::Open | Stage::Pending) {
             return;
         }
-        if self.summary.stuck.is_none() && consequence.summary.stuck.is_some() {
+        // A row about leases has chosen its jobs itself.
+        if !self.finding.is_about_leases()
+            && self.summary.stuck.is_none()
+            && consequence.summary.stuck.is_some()
+        {
             self.summary.stuck.clone_from(&consequence.summary.stuck);
             if consequence.summary.remedies.contains(&Remedy::Release) {
                 self.summary.remedies.push(Remedy::Release);

@@ -148,7 +148,11 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
             row = row.without(Remedy::Pause);
         }
         let since = start_of(&row.culprits);
-        rows.push(failed_jobs::with_damage(facts, row, since, of.job_type));
+        let mut row = failed_jobs::with_damage(facts, row, since, of.job_type);
+        if let Some(set) = &mut row.set {
+            set.named_queue = of.named_queue.map(str::to_owned);
+        }
+        rows.push(row);
     }
     // By order of magnitude, so that similar rows don't keep changing places.
     rows.sort_by_key(|row| {

@@ -29,7 +29,7 @@ finding! {
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: false,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(rows::all_running),
+    rows: Rows::By(rows::standstill),
     leads_to: LeadsTo::Leases,
     remedies: &[Remedy::Release],
 }

@@ -79,12 +79,15 @@ fn judge_standstill(facts: Facts<'_>) -> Judged {
     if facts.standstill().is_some_and(|still| has_claim_in(facts, still)) {
         title = "probably no worker serves these jobs, or its claims fail";
     }
+    let ready = JobMatch::in_state(JobState::Ready);
+    let set = match (types.as_slice(), facts.causes().first()) {
+        ([only], _) => ready.of_type(only),
+        (_, Some(cause)) => words::in_queue_of(facts, cause, ready),
+        (_, None) => ready,
+    };
     Judged { title: Some(title), ..Judged::bad(what.clone()) }
         .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
-        .about(match types[..] {
-            [only] => JobMatch::in_state(JobState::Ready).of_type(only),
-            _ => JobMatch::in_state(JobState::Ready),
-        })
+        .about(set)
         .because(format!("{what}: {} · {why}{unheard}", facts.waiting()))
 }
 

@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 use super::restart::restart_advice;
 use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use super::uncompared::uncompared_runs;
+use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{StuckJobs, Summary};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Holder, Lease, Quality, WorkerEvidence};
+use crate::model::{Holder, Lease, Quality, Served, WorkerEvidence};
 use crate::text::{age, counted};
 
 /// A longer id would push the rest out of a title.
@@ -62,7 +63,7 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     let mut leases = Vec::new();
     let mut longest: Option<LongRun> = None;
     let mut are_workers_replaced = true;
-    for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
+    for lease in leases_of_blamed_type(facts, &row) {
         if let Standing::Long(run) = judge.standing(lease) {
             leases.push(lease);
             are_workers_replaced &=
@@ -129,13 +130,45 @@ pub(in crate::diagnosis) fn forgotten(facts: Facts<'_>, row: Summary) -> Vec<Sum
     vec![Summary { stuck: Some(collect(&leases, false)), ..row }]
 }
 
-/// The row of a standstill, in which every running job has a part. Its workers may be alive, so it leads to a look.
-pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
-    let leases: Vec<&Lease> = facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)).collect();
+/// The row of a standstill. Its workers may be alive, so it leads to a look.
+pub(in crate::diagnosis) fn standstill(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    let served = facts.sample.ways.workers_serve;
+    let mut leases = leases_of_blamed_type(facts, &row);
+    let standing_queue = match facts.records().table.waits.first() {
+        Some(wait) => facts.records().queue_of(wait).named_queue.clone(),
+        None => None,
+    };
+    let standing_queue = standing_queue.or_else(|| queue_with_most(&leases, served));
+    // A job of another named queue has a part only if it's stuck itself.
+    let mut judge = LeaseJudge::new(facts);
+    leases.retain(|lease| match judge.standing(lease) {
+        Standing::Normal | Standing::Undated => lease.served_as(served) == standing_queue.as_deref(),
+        Standing::Long(_) | Standing::Expired | Standing::Orphaned(_) => true,
+    });
     if leases.is_empty() {
         return vec![row];
     }
     vec![Summary { stuck: Some(collect(&leases, false)), ..unless_alive(facts, &leases, row) }]
+}
+
+fn queue_with_most(leases: &[&Lease], served: Served) -> Option<String> {
+    let mut held: BTreeMap<&str, usize> = BTreeMap::new();
+    for name in leases.iter().filter_map(|lease| lease.served_as(served)) {
+        *held.entry(name).or_default() += 1;
+    }
+    Some(held.into_iter().max_by_key(|(_, jobs)| *jobs)?.0.to_owned())
+}
+
+/// The leases of the type that the row blames. If it blames none, those of all types.
+fn leases_of_blamed_type<'a>(facts: Facts<'a>, row: &Summary) -> Vec<&'a Lease> {
+    let has_blamed_type = row.culprits.iter().any(|culprit| matches!(culprit, Culprit::Type(_)));
+    let mut leases = Vec::new();
+    for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
+        if !has_blamed_type || row.culprits.contains(&Culprit::Type(lease.job_type.clone())) {
+            leases.push(lease);
+        }
+    }
+    leases
 }
 
 pub(in crate::diagnosis) fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {

@@ -35,6 +35,7 @@ pub(in crate::diagnosis) fn with_words_of(facts: Facts<'_>, cause: &Cause, mut j
     }
     judged.title_of_cause = title(cause);
     judged.is_flood = cause.is_flood();
+    judged.set = judged.set.map(|set| in_queue_of(facts, cause, set));
     let mut evidence = sentence(facts, cause);
     evidence.push(judged.detail);
     judged.detail = evidence.join(" · ");
@@ -98,6 +99,14 @@ pub(in crate::diagnosis) fn jobs_of(facts: Facts<'_>, cause: &Cause) -> JobMatch
         Blame::Queue { .. } | Blame::PassedOver { .. } | Blame::Flood { .. } => ready.of_type(of),
         _ => JobMatch { older_than_s: (of.edge > Some(limit_s)).then_some(limit_s), ..ready.of_type(of) },
     }
+}
+
+/// Keeps a key away from the jobs of other named queues. A type's name has its queue already.
+pub(in crate::diagnosis) fn in_queue_of(facts: Facts<'_>, cause: &Cause, mut set: JobMatch) -> JobMatch {
+    if let Some(wait) = cause.waits.first().filter(|_| set.job_type.is_none()) {
+        set.named_queue.clone_from(&facts.records().queue_of(wait).named_queue);
+    }
+    set
 }
 
 pub(in crate::diagnosis) fn describe_queue(name: &str) -> String {

@@ -3,6 +3,7 @@
 mod culprits;
 mod days;
 mod generated;
+mod keys;
 mod model;
 mod outages;
 mod pairs;

@@ -1,10 +1,12 @@
 //! A seed plays two days as two named queues of one table: a generated day, and a bystander. Each is also watched alone.
 
 use super::generated::{Day, STEP_S, seeds};
+use super::keys::{Taken, taken_by_keys};
 use super::model::Watcher;
 use super::shared_table::{NAMES, SharedTable};
 use super::world::{Traffic, Workers, World};
-use crate::diagnosis::{Assessment, Diagnosis, Level, find};
+use crate::diagnosis::{Assessment, Diagnosis, Level, Stage, find};
+use crate::model::JobAction;
 use crate::model::constants::{MISSING_IDS, MOST_LEFTOVERS};
 
 const MINUTE: i64 = 60;
@@ -144,7 +146,8 @@ impl Pair {
             let rows = self.table.rows();
             for pager in &mut together {
                 let verdict = pager.look(&rows);
-                let mut wrong = self.find_silence(pager, &verdict);
+                let mut wrong =
+                    self.find_silence(pager, &verdict).or_else(|| self.find_greedy_key(pager, &rows));
                 if pager.opened_at == OPENS_AT {
                     let due_at =
                         alone[0].pages_since.zip(many_wait_since).map(|(one, other)| one.max(other));
@@ -180,6 +183,33 @@ impl Pair {
         let due_at = due_at.filter(|_| self.is_fault_provable())?;
         (mail.now > due_at + delay_s)
             .then(|| format!("no page, though the fault alone has paged since {due_at} s"))
+    }
+
+    /// A key that takes a bystander's job, although its row isn't about that job.
+    fn find_greedy_key(&self, pager: &Pager, rows: &World) -> Option<String> {
+        for Taken { row, action, jobs } in taken_by_keys(&pager.watcher.assessment(), rows) {
+            let of_bystander = jobs.iter().filter(|job| job.named_queue == Some(NAMES[1])).count();
+            let is_about_them = match self.bystander {
+                Bystander::Busy => false,
+                // Until pgwake knows a report's usual time, a pending row lists it among the long runs.
+                Bystander::LongReport => row.finding.name == "job-runs-long" && row.stage == Stage::Pending,
+                Bystander::Flood => {
+                    of_bystander == jobs.len() && jobs.iter().all(|job| job.started.is_none())
+                }
+                // A row without a type counts the failures of the whole table.
+                Bystander::FailuresOver => {
+                    let is_counted = row.summary.subject.is_empty() || of_bystander == jobs.len();
+                    row.finding.name == "failing" && action == JobAction::Retry && is_counted
+                }
+            };
+            if of_bystander > 0 && !is_about_them {
+                let (title, all) = (&row.summary.title, jobs.len());
+                return Some(format!(
+                    "{action:?} on \"{title}\" takes {all} jobs, {of_bystander} of them a bystander's"
+                ));
+            }
+        }
+        None
     }
 
     /// A named queue that has waited for too long without a page, a doubt or an excuse.

@@ -47,6 +47,13 @@ impl Class {
     }
 }
 
+impl Job {
+    /// As pgwake names it.
+    pub(super) fn full_type(&self) -> String {
+        Class::of(self).name()
+    }
+}
+
 impl World {
     fn classes(&self) -> Vec<Class> {
         let mut all = Vec::new();

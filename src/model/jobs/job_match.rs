@@ -13,6 +13,10 @@ pub struct JobMatch {
     pub job_type: Option<String>,
     /// Display name of the job type.
     pub type_title: String,
+    /// Only the jobs of this named queue.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub named_queue: Option<String>,
     pub workers: Option<Vec<String>>,
     /// Part of the last error.
     pub error: Option<String>,

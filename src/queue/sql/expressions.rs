@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use super::{Description, NAME, Origin, Types, usual_path};
-use crate::model::JobState;
+use crate::model::{JobState, Served};
 use crate::queue::profile::{Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
 
@@ -114,6 +114,15 @@ impl<'a> LibraryBuilder<'a> {
             }
             (_, Some(kind)) | (Some(kind), None) => format!("coalesce(({kind})::text, '')"),
             (None, None) => "''::text".to_owned(),
+        }
+    }
+
+    /// What a job's workers serve, as in [`Served::name`].
+    pub(in crate::queue) fn named_queue(&self) -> String {
+        match (self.description.habits.workers_serve, &self.l.job.queue) {
+            (Served::Queue, Some(queue)) => format!("coalesce(({queue})::text, '')"),
+            (Served::Type, _) => self.kind(),
+            _ => "''::text".to_owned(),
         }
     }
 

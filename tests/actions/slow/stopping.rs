@@ -64,3 +64,28 @@ async fn a_running_delayed_job_is_given_up_by_its_id() {
     assert!(ran.code == 0 && ran.err.contains("may still finish it"), "{ran:?}");
     assert_eq!(ask(&client, "select count(failed_at) from delayed_jobs").await.unwrap(), "1");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn x_on_a_queue_that_stands_leaves_the_jobs_of_another_queue() {
+    let table = Table::of("oban").await;
+    table
+        .sql(
+            "truncate oban_jobs;
+             insert into oban_jobs (state, queue, worker, args, attempt, max_attempts, inserted_at, scheduled_at, attempted_at, completed_at)
+             select 'completed', 'busy', 'sync', '{}', 1, 20, t, t, t, t + '0.3 s'
+             from generate_series(400, 1, -1) ago, lateral (select now() at time zone 'UTC' - ago * interval '1 s' t) j;
+             insert into oban_jobs (state, queue, worker, args, max_attempts, inserted_at, scheduled_at)
+             select 'available', queue, worker, '{}', 20, t, t
+             from (values ('mail', 'letter', 200), ('mail', 'receipt', 190), ('busy', 'sync', 0)) k(queue, worker, ago),
+                  generate_series(1, 6), lateral (select now() at time zone 'UTC' - ago * interval '1 s' t) j",
+        )
+        .await;
+    let mut screen = Screen::start(&[table.db.conninfo()], &[], (120, 36));
+    screen.wait_for("the queue mail stands");
+    screen.press("x");
+    let text = screen.wait_for("Type 12 to confirm");
+    assert!(
+        text.contains("12 ready jobs in the queue mail") && text.contains("6 mail/letter, 6 mail/receipt"),
+        "{text}"
+    );
+}

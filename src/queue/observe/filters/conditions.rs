@@ -85,6 +85,12 @@ impl Queue {
             ids: only.ids.as_ref().map(|ids| ids.iter().cloned().collect()),
             additions: Additions::default(),
         };
+        if let Some(name) = &only.named_queue {
+            let test =
+                format!("({} = {})", self.builder().named_queue(), conditions.values.bind(name.clone()));
+            conditions.additions.in_job_table.push(test.clone());
+            conditions.additions.elsewhere.push(test);
+        }
         if !only.columns.is_empty() {
             self.add_columns(session, &mut conditions).await?;
         }
