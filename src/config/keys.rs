@@ -310,7 +310,7 @@ pub const KEYS: &[Binding] = &[
         Scope::Sets,
         &[Key::Char('x')],
         ("give up", 2),
-        "give up the waiting jobs of the selected row (asks first)",
+        "give up the selected row's waiting or stuck jobs (asks first)",
     ),
     binding(
         Action::GiveUpAll,

@@ -4,10 +4,10 @@ use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use super::Stopper;
+use super::running_jobs::is_running;
 use super::undo_file::UndoWriter;
 use crate::model::{ActionEvent, Ended, Event, ShownJob, Sink};
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::profile::Stop;
 use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
 
@@ -33,8 +33,8 @@ pub(super) struct Saving {
     /// The jobs that were saved and committed.
     pub jobs: u64,
     pub kept_open: u64,
-    /// The running jobs that only got a signal. They have nothing to restore.
-    pub only_asked: u64,
+    /// The jobs that were running. They aren't saved.
+    pub running: u64,
     /// Whether it writes a time that may have only whole seconds.
     pub has_coarse_time: bool,
 }
@@ -64,13 +64,11 @@ impl Batches<'_> {
         jobs: &[ShownJob],
     ) -> Result<FoundJobs, Error> {
         let Self { session, queue, .. } = self;
-        let is_only_asked =
-            jobs.iter().all(|job| queue.stop_of(change.action, job.state) == Some(Stop::Asks));
         match writer {
             Writer::Plain => queue.change_batch(session, change, jobs, None).await,
-            Writer::Saving(saving) if is_only_asked => {
+            Writer::Saving(saving) if jobs.iter().all(is_running) => {
                 let found = queue.change_batch(session, change, jobs, None).await?;
-                saving.only_asked += found.changed.jobs;
+                saving.running += found.changed.jobs;
                 Ok(found)
             }
             Writer::Saving(Saving { plan, file, jobs: saved, kept_open, .. }) => {

@@ -30,14 +30,6 @@ pub(super) fn late_result(queue: &Queue) -> Option<String> {
     own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
 }
 
-/// The same for running jobs that are given up. A library's profile says in the effect what becomes of that result.
-pub(super) fn result_after_give_up(queue: &Queue, jobs: &[ShownJob]) -> Option<String> {
-    let profile = queue.profile();
-    let has_running = jobs.iter().any(|job| job.state == Some(JobState::Running));
-    let may_count = has_running && profile.library.is_none() && !profile.fencing.ignores_late_results();
-    may_count.then(|| "A result that its worker records later may still count.".to_owned())
-}
-
 /// Says that released leases may only have seemed expired. Those that the user has confirmed as live need no note.
 pub(super) fn lease_assumption(preview: &Preview) -> Option<&String> {
     let release = preview.release.as_ref().filter(|_| !preview.takes_live_jobs)?;

@@ -6,11 +6,12 @@ use chrono::{DateTime, Utc};
 
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
-    Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name, release, undo,
+    Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name, release,
+    running_jobs, undo,
 };
 use crate::model::{Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
-use crate::queue::profile::{ActionCase, Stop};
+use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError, WriteReview};
 use crate::text::{clean, clean_block};
 
@@ -90,8 +91,8 @@ impl Operator {
             None => preview.warnings.extend(caveats::comparison(queue, action, &preview.jobs)),
         }
         if action == JobAction::GiveUp {
-            preview.warnings.extend(caveats::result_after_give_up(queue, &preview.jobs));
-            let limit = undo::limit(queue, has_folder).filter(|_| !are_only_asked(queue, &preview));
+            preview.warnings.extend(running_jobs::warnings(queue, &preview));
+            let limit = undo::limit(queue, has_folder).filter(|_| has_waiting_jobs(&preview));
             preview.warnings.extend(limit.map(|limit| caveats::sentence(&limit)));
             if which.filter().is_some() {
                 preview.ask_to_type();
@@ -113,7 +114,7 @@ impl Operator {
         let (stopper, sink) = (self.stopper(), self.sink.clone());
         let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let mut saving = None;
-        if action == JobAction::GiveUp && !are_only_asked(self.open_queue(name).await?.1, preview) {
+        if action == JobAction::GiveUp && has_waiting_jobs(preview) {
             saving = self.begin_saving(name, preview).await?;
         }
         let (session, queue) = self.open_queue(name).await?;
@@ -151,10 +152,14 @@ impl Operator {
         }
         if action == JobAction::GiveUp
             && tally.done > 0
-            && !are_only_asked(queue, preview)
+            && has_waiting_jobs(preview)
             && let Some(limit) = undo::limit(queue, has_folder)
         {
             ended.text += &format!("; {limit}");
+        }
+        if action == JobAction::GiveUp {
+            ended.next_steps =
+                Box::pin(running_jobs::next_steps(session, queue, preview, &tally, &options)).await;
         }
         ended.each = results.all;
         Ok(JobsChanged { ended, jobs: tally.done, is_audited })
@@ -184,9 +189,9 @@ fn add_effects(queue: &Queue, action: JobAction, usual: ActionCase, preview: &mu
     preview.warnings.extend(warning.map(|text| text.replacen("It won't", "A running job won't", 1)));
 }
 
-/// Whether all jobs of a give-up only get a signal, so that there's nothing to save.
-fn are_only_asked(queue: &Queue, preview: &Preview) -> bool {
-    preview.jobs.iter().all(|job| queue.stop_of(JobAction::GiveUp, job.state) == Some(Stop::Asks))
+/// Only they are saved for an undo.
+fn has_waiting_jobs(preview: &Preview) -> bool {
+    !preview.jobs.iter().all(running_jobs::is_running)
 }
 
 /// Such as `given up or asked to stop`, for a list with waiting and running jobs.

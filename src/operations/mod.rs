@@ -17,6 +17,7 @@ mod near_misses;
 mod one_job;
 mod pauses;
 mod release;
+mod running_jobs;
 mod sessions;
 pub(crate) mod type_names;
 mod undo;

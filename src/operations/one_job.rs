@@ -3,7 +3,8 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::Tally;
-use crate::model::{Hindrance, JobAction, JobFacts, JobRow, JobState, Preview};
+use super::running_jobs;
+use crate::model::{Hindrance, Holder, JobAction, JobFacts, JobRow, JobState, Preview};
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
 use crate::queue::profile::ActionCase;
@@ -79,7 +80,8 @@ impl Scene<'_> {
 
     /// A warning if the action takes the job from a worker that may be alive.
     pub(super) fn live_warning(self, facts: &JobFacts) -> Option<String> {
-        let worker = facts.row.holder.as_deref().unwrap_or("a worker");
+        let worker =
+            facts.row.holder.as_deref().filter(|name| Holder::is_name(name)).unwrap_or("its worker");
         if self.action == JobAction::GiveUp && facts.row.state == Some(JobState::Running) {
             if self.queue.stop_of(self.action, facts.row.state).is_some() {
                 return Some(format!(
@@ -121,6 +123,9 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
     let facts = job.facts;
     preview.jobs.push(job.shown);
     preview.target = describe(&facts);
+    if running_jobs::is_unheard(scene, &facts) {
+        preview.unheard.push(id.to_owned());
+    }
     let since = |at: DateTime<Utc>| scene.since(at);
     let mut add = |name: &str, value: String| preview.facts.push((name.to_owned(), value));
     if let Some(worker) = scene.worker(&facts) {

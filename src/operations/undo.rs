@@ -46,7 +46,7 @@ impl Saving {
             ended.ok = false;
             ended.text += &format!("; but a trigger has kept {} open", counted(self.kept_open, "job"));
         }
-        if let lost @ 1.. = tally.done.saturating_sub(self.jobs + self.kept_open + self.only_asked) {
+        if let lost @ 1.. = tally.done.saturating_sub(self.jobs + self.kept_open + self.running) {
             let lost = counted(lost, "job");
             ended.text +=
                 &format!("; pgwake can't undo this for {lost}, which it didn't find given up afterwards");
@@ -91,7 +91,7 @@ impl Operator {
         line.what.clone_from(&preview.target);
         line.outcome = format!("started; the jobs are saved in {}", file.path.display());
         self.write_audit(&[line]);
-        Ok(Some(Saving { plan, file, jobs: 0, kept_open: 0, only_asked: 0, has_coarse_time }))
+        Ok(Some(Saving { plan, file, jobs: 0, kept_open: 0, running: 0, has_coarse_time }))
     }
 
     pub(super) async fn preview_undo(

@@ -88,7 +88,7 @@ impl LastAction {
                 state.results.clear();
             }
             let queue = if ended.queue.is_empty() { &ended.target } else { &ended.queue };
-            state.results.push(format!("{queue}: {}", ended.text_with_undo()));
+            state.results.push(format!("{queue}: {}", ended.text_with_commands()));
         }
         if let Some(screen) = &state.next_screen {
             screen.emit(Event::Action(ActionEvent::Ended(ended.clone())));

@@ -75,8 +75,8 @@ pub struct OperationArgs {
     /// Also retry jobs that somebody cancelled or gave up. Without this, only their ids retry them.
     #[arg(long, conflicts_with = "careful")]
     pub cancelled: bool,
-    /// Also release leases that haven't expired, or give up running jobs by their ids.
-    /// This stops no worker, so a released job may run twice.
+    /// Also release leases that haven't expired. That stops no worker, so the job may run twice.
+    /// Or give up running jobs by their ids. Some libraries then ask the job to stop.
     #[arg(long)]
     pub live: bool,
     /// Print what would be done, and change nothing.

@@ -370,6 +370,7 @@ impl Dialogue<'_> {
             }
         };
         self.output.progress.end();
+        let commands = ended.commands();
         let result = if is_list {
             self.output.failures(preview, &ended, stopper.is_stopped())
         } else if ended.ok {
@@ -378,8 +379,8 @@ impl Dialogue<'_> {
         } else {
             Err(Some(ended.text))
         };
-        if let Some(undo) = ended.undo {
-            print_err(format_args!("to undo this: {undo}"));
+        for step in commands {
+            print_err(format_args!("{}: {}", step.purpose, step.command));
         }
         result
     }

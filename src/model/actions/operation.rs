@@ -270,6 +270,9 @@ pub struct Preview {
     /// The jobs of a retry's filter that wait for their next attempt. "Run now" would take them.
     #[serde(skip)]
     pub(crate) jobs_in_back_off: u64,
+    /// The ids of the running jobs that are only asked to stop, and that no known worker would hear that for.
+    #[serde(skip)]
+    pub(crate) unheard: Vec<String>,
 }
 
 impl Preview {
@@ -296,6 +299,7 @@ impl Preview {
             burst: None,
             older_jobs: 0,
             jobs_in_back_off: 0,
+            unheard: Vec::new(),
         }
     }
 
@@ -339,16 +343,37 @@ pub struct Ended {
     /// The command that takes the operation back.
     #[serde(skip)]
     pub undo: Option<String>,
+    /// For the running jobs of a give-up, which have no undo.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub next_steps: Vec<NextStep>,
     /// For [`Which::Listed`]: the jobs, without those that a stop or an error left untried.
     #[serde(skip)]
     pub each: Vec<JobResult>,
 }
 
+/// A command that a person may need after an operation.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NextStep {
+    /// Goes before a colon and the command.
+    pub purpose: String,
+    pub command: String,
+}
+
 impl Ended {
-    pub(crate) fn text_with_undo(&self) -> String {
-        match &self.undo {
-            Some(undo) => format!("{}; to undo this: {undo}", self.text),
-            None => self.text.clone(),
+    /// The undo comes first.
+    pub(crate) fn commands(&self) -> Vec<NextStep> {
+        let undo =
+            self.undo.clone().map(|command| NextStep { purpose: "to undo this".to_owned(), command });
+        undo.into_iter().chain(self.next_steps.clone()).collect()
+    }
+
+    pub(crate) fn text_with_commands(&self) -> String {
+        let mut text = self.text.clone();
+        for NextStep { purpose, command } in self.commands() {
+            text += &format!("; {purpose}: {command}");
         }
+        text
     }
 }

@@ -487,7 +487,7 @@ pub(crate) fn notice(app: &mut App, text: impl Into<String>, now: Now) {
 
 /// Shows the result of an action in one line.
 fn note_result(app: &mut App, ended: &Ended, now: Now) {
-    app.notice = Some(Notice { text: ended.text_with_undo(), at: now.mono, is_success: ended.ok });
+    app.notice = Some(Notice { text: ended.text_with_commands(), at: now.mono, is_success: ended.ok });
 }
 
 /// Shows a notice that explains why `action` (a verb phrase, such as "start a worker") isn't possible.

@@ -25,7 +25,7 @@ pub(super) fn page(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Page
             push_wrapped(ui, &mut rows, &preview.target, Role::Title, cells);
         }
         // The way back matters more now.
-        if popup.undo.is_none() {
+        if popup.next_steps.is_empty() {
             push_wrapped(ui, &mut rows, &preview.effect, Role::Text, cells);
         }
         if popup.shows_sql {
@@ -85,9 +85,16 @@ fn question(ui: Ui<'_>, popup: &Popup, cells: usize) -> Rows {
         (Phase::Over { ok, text }, _) => {
             let (mark, role) = if *ok { ("✔", Role::Ok) } else { ("▲", Role::Warn) };
             push_marked(ui, &mut rows, mark, text, role, cells);
-            if let Some(undo) = &popup.undo {
-                rows.push(plain_text(ui, "To undo this, run:"));
-                push_wrapped(ui, &mut rows, undo, Role::Accent, cells);
+            for step in &popup.next_steps {
+                let purpose = crate::text::sentence(&step.purpose);
+                push_wrapped(
+                    ui,
+                    &mut rows,
+                    &format!("{}, run:", purpose.trim_end_matches('.')),
+                    Role::Text,
+                    cells,
+                );
+                push_wrapped(ui, &mut rows, &step.command, Role::Accent, cells);
             }
         }
     }
@@ -129,7 +136,8 @@ fn push_confirmation(ui: Ui<'_>, rows: &mut Rows, popup: &Popup, preview: &Previ
 
 /// The row is as wide as the popup, so that the frame stays where it is.
 fn keys(ui: Ui<'_>, popup: &Popup, cells: usize, is_cut: bool) -> Vec<Piece> {
-    let has_copy = popup.to_copy().is_some() && (popup.undo.is_some() || popup.phase == Phase::Asking);
+    let has_copy =
+        popup.to_copy().is_some() && (!popup.next_steps.is_empty() || popup.phase == Phase::Asking);
     let narrow = match popup.operation {
         Operation::Jobs { action: JobAction::Release, .. } => popup.shows_sql && popup.can_narrow(),
         _ => popup.can_narrow(),

@@ -89,3 +89,45 @@ async fn x_on_a_queue_that_stands_leaves_the_jobs_of_another_queue() {
         "{text}"
     );
 }
+
+#[tokio::test]
+async fn running_jobs_come_back_by_a_retry_and_the_waiting_ones_beside_them_by_an_undo() {
+    let table = hung_oban().await;
+    let node = table.db.connect().await;
+    let first = async |state: &str| {
+        ask(&node, &format!("select min(id) from oban_jobs where state = '{state}'")).await.unwrap()
+    };
+    let (running, waiting) = (first("executing").await, first("available").await);
+    let ran = table.run(Whole, &["job", "give-up", &running, &waiting, "--live", "--yes"]);
+    assert!(!ran.err.contains("won't run again") && ran.err.contains("runs a job twice"), "{ran:?}");
+    // A node that has killed a job writes its row again.
+    run(&node, &format!("update oban_jobs set cancelled_at = now() + '1 s' where id = {running}")).await;
+    let argument_of = |command: &str| {
+        let (_, rest) = ran.err.split_once(&format!("pgwake job {command} ")).expect(&ran.err);
+        rest.split_whitespace().next().unwrap().to_owned()
+    };
+    assert_eq!(argument_of("retry"), running);
+    for command in ["undo", "retry"] {
+        let back = table.run(Whole, &["job", command, &argument_of(command), "--yes"]);
+        assert_eq!(back.code, 0, "{back:?}");
+    }
+    let back = format!(
+        "select count(*) from oban_jobs where state = 'available' and id in ({running}, {waiting})"
+    );
+    assert_eq!(ask(&node, &back).await.unwrap(), "2");
+}
+
+#[tokio::test]
+async fn a_request_to_stop_names_the_release_unless_a_heartbeat_shows_a_worker() {
+    for (heartbeat, names_release) in
+        [("now() - interval '5 min'", true), ("now() + interval '1 h'", false)]
+    {
+        let table = Table::of("procrastinate").await;
+        table.sql("truncate procrastinate_jobs cascade; select add_running(1, 'export')").await;
+        table.sql(&format!("update procrastinate_workers set last_heartbeat = {heartbeat}")).await;
+        let id = ask(&table.db.connect().await, "select id from procrastinate_jobs").await.unwrap();
+        let ran = table.run(Whole, &["job", "give-up", &id, "--live", "--yes"]);
+        assert!(ran.code == 0 && !ran.err.contains("job retry"), "{ran:?}");
+        assert_eq!(ran.err.contains(&format!("pgwake job release {id} --live")), names_release, "{ran:?}");
+    }
+}

@@ -98,9 +98,8 @@ impl LibraryBuilder<'_> {
         }
         // A `SavedBatch`.
         let batch = format!(
-            "json_build_object('transaction', pg_current_xact_id()::text::int8, 'were_running', {},\n  \
-             'jobs', array(select json_build_object({job}) from {rows})) as saved",
-            case == ActionCase::GiveUpRunning
+            "json_build_object('transaction', pg_current_xact_id()::text::int8, 'were_running', false,\n  \
+             'jobs', array(select json_build_object({job}) from {rows})) as saved"
         );
         self.change(case, &returning, &format!(",\n       {batch}"))
     }

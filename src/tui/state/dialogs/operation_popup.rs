@@ -3,7 +3,8 @@
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
 use crate::model::{
-    ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, Operation, Preview, Which,
+    ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, NextStep, Operation,
+    Preview, Which,
 };
 use crate::search::parse_time_range;
 use crate::tui::state::editor::Cursor;
@@ -45,8 +46,8 @@ pub struct Popup {
     pub(in crate::tui) cursor: Cursor,
     /// Why the last Enter did nothing.
     pub(in crate::tui) complaint: Option<String>,
-    /// The command that takes the operation back, once it's over.
-    pub(in crate::tui) undo: Option<String>,
+    /// The commands that may be needed once it's over, such as its undo.
+    pub(in crate::tui) next_steps: Vec<NextStep>,
 }
 
 impl Popup {
@@ -64,7 +65,7 @@ impl Popup {
             narrowing: None,
             cursor: Cursor::default(),
             complaint: None,
-            undo: None,
+            next_steps: Vec::new(),
         }
     }
 
@@ -133,7 +134,7 @@ impl Popup {
     /// Whether it did all that was asked, and has nothing else to say.
     pub(in crate::tui::state) fn is_full_success(&self) -> bool {
         let is_whole = self.preview.as_ref().is_some_and(|preview| preview.left_out.is_none());
-        matches!(self.phase, Phase::Over { ok: true, .. }) && is_whole && self.undo.is_none()
+        matches!(self.phase, Phase::Over { ok: true, .. }) && is_whole && self.next_steps.is_empty()
     }
 
     /// Whether `/` asks for the times at which the jobs were added.
@@ -194,7 +195,7 @@ impl Popup {
     /// What Ctrl-Y copies, and its name.
     pub(in crate::tui) fn to_copy(&self) -> Option<(&'static str, &String)> {
         let preview = self.preview.as_ref()?;
-        let command = self.undo.as_ref().unwrap_or(&preview.command);
+        let command = self.next_steps.first().map_or(&preview.command, |step| &step.command);
         if !self.shows_sql && !command.is_empty() {
             return Some(("the command", command));
         }
@@ -317,7 +318,7 @@ impl Popup {
                 if self.preview.as_ref().is_some_and(|p| p.target == ended.target) =>
             {
                 self.phase = Phase::Over { ok: ended.ok, text: ended.text.clone() };
-                self.undo.clone_from(&ended.undo);
+                self.next_steps = ended.commands();
             }
             (ActionEvent::Refused { why, .. }, Phase::Loading | Phase::Running { .. }) => {
                 self.phase = Phase::Over { ok: false, text: format!("nothing was changed: {why}") };

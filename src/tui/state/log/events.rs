@@ -344,7 +344,7 @@ impl Log {
             ActionEvent::Ended(ended) => {
                 let tone = if ended.ok { Tone::Action } else { Tone::Warn };
                 let queue = if ended.queue.is_empty() { "" } else { &format!("{}: ", ended.queue) };
-                (tone, format!("{queue}{}", ended.text_with_undo()))
+                (tone, format!("{queue}{}", ended.text_with_commands()))
             }
             ActionEvent::FaultDone { text } => (Tone::Action, format!("fault: {text}")),
             ActionEvent::Refused { what, why } => (Tone::Bad, refusal_text(what, why)),
