@@ -114,6 +114,11 @@ fn repeats(job: &JobFacts, facts: Facts<'_>) -> Option<String> {
 fn explain_state(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
     if job.row.is_at_limit(facts.sample.ways.attempt_limit) {
         let error = job.last_error().map_or_else(String::new, |error| format!(": {error}"));
+        if job.row.state == Some(JobState::Scheduled) {
+            let text =
+                format!("it has no attempt left, and its last one may run until its due time{error}");
+            return because("no-attempt-left", text);
+        }
         return because("no-attempt-left", format!("it has no attempt left, so no worker takes it{error}"))
             .helps(JobAction::Retry);
     }

@@ -241,7 +241,18 @@ impl<'a> LayoutSql<'a> {
         } else if update.value_of(made) == made.sql() {
             return Some(refuse(&format!("a retry may not write {}", clean(&made.name))));
         }
-        Some(update.into_action(&effect, "no column can be written"))
+        let mut action = update.into_action(&effect, "no column can be written");
+        // Some applications claim a job by counting its attempt and moving its due time ahead.
+        for column in self.due_columns() {
+            let Some(now) = self.now_in(column) else { continue };
+            action.skip.push(SkipRule {
+                when: format!("{} > {now}", column.sql()),
+                why: "its due time is ahead, so its last attempt may still be running".to_owned(),
+                job: None,
+                only_if: None,
+            });
+        }
+        Some(action)
     }
 
     fn waits_since_creation(self) -> bool {

@@ -136,3 +136,20 @@ async fn a_queue_can_be_named_by_its_table_unless_two_have_that_table() {
     scene.sql("drop table other.outbox").await;
     assert_eq!((drain(), scene.unsent().await.as_str()), (0, ""));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retry_skips_a_row_at_the_limit_while_its_last_attempt_may_run() {
+    let rows = "insert into jobs (id, attempt, due_at) values (11, 3, now() - interval '1 min'), (12, 3, now() + interval '1 h')";
+    let scene = Scene::on(server(), &format!("{JOBS} {rows}"), PROFILE).await;
+    let file = scene.file("profile.toml");
+    for jobs in ["12", "--all"] {
+        let retry =
+            ["job", "retry", jobs, "--yes", "-d", scene.db.conninfo(), "--profile", file.to_str().unwrap()];
+        let ran = program::run(&retry, &[], "");
+        assert!(ran.err.contains("its last attempt may still be running"), "{ran:?}");
+    }
+    assert_eq!(
+        scene.text("select string_agg(attempt::text, ' ' order by id) from jobs where id > 10").await,
+        "2 3"
+    );
+}
