@@ -16,6 +16,9 @@ pub(crate) async fn types_shortened_to(
     wanted: &str,
 ) -> Vec<TypeCount> {
     let mut found: Vec<TypeCount> = Vec::new();
+    if wanted.is_empty() {
+        return found;
+    }
     for queue in queues {
         if !matches!(queue.find_id(session, wanted).await, Ok(None)) {
             return Vec::new();

@@ -14,7 +14,7 @@ use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, Reach, SearchLimits, server_now};
 use crate::search::{TimeRange, parse_moment, parse_search};
-use crate::text::{count, counted};
+use crate::text::{clean, count, counted};
 
 const USUAL_LIMIT: u32 = 100;
 /// As many as an action reads from standard input.
@@ -98,9 +98,21 @@ pub(super) async fn run(
         Some(wanted) => Box::pin(types_shortened_to(&session, &queues, wanted)).await,
         None => Vec::new(),
     };
+    // What a program reads mustn't depend on which other types have jobs just now.
+    let meant_type = match full_types.as_slice() {
+        [only] if !args.ids && !json => Some(only),
+        _ => None,
+    };
+    if let Some((short, full)) = args.choice.job_type.as_ref().zip(meant_type) {
+        print_warnings(&[format!(
+            "no job has the type {}, so this lists {}",
+            clean(short),
+            clean(&full.job_type)
+        )]);
+    }
     let chosen = |queue: &Queue| {
         let mut only = chosen_by_options(queue, args);
-        if let [of] = full_types.as_slice() {
+        if let Some(of) = meant_type {
             only = only.of_type(of);
         }
         find::narrowed(only, &query.clone().unwrap_or_default(), now)
@@ -127,7 +139,7 @@ pub(super) async fn run(
     }
     let mut advice = Vec::new();
     if all.iter().all(|listed| listed.jobs.is_empty()) && unread.is_empty() {
-        if full_types.len() > 1 {
+        if !full_types.is_empty() && meant_type.is_none() {
             advice.push(ask_for_full_name(&full_types));
         } else if query.is_some() {
             for listed in &all {

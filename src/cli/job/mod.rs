@@ -114,10 +114,6 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
         }
         (None, Some(job)) => match show(connect, crate::operations::plain_id(&job), payload, json).await? {
             Shown::Job => Ok(()),
-            Shown::ShortFor(full_name) => match show(connect, &full_name, payload, json).await? {
-                Shown::Nothing(why) => Err(Failure::failed(why)),
-                Shown::Job | Shown::ShortFor(_) => Ok(()),
-            },
             Shown::Nothing(_) if job == "list" => list(None).await,
             Shown::Nothing(_) if job == "types" => list_types(connect, None, json).await,
             Shown::Nothing(why) => Err(Failure::failed(why)),
@@ -138,8 +134,6 @@ struct Fix {
 
 enum Shown {
     Job,
-    /// Nothing has exactly that name, which is short for this type.
-    ShortFor(String),
     Nothing(String),
 }
 
@@ -219,22 +213,12 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
             Vec::from_iter(types.clone().filter(|of| is_short_for(wanted, &of.job_type)).cloned());
         full_types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
         full_types.dedup_by(|a, b| a.job_type == b.job_type);
-        let is_exact = types.clone().any(|of| of.job_type == wanted) || ["list", "types"].contains(&wanted);
-        match full_types.as_slice() {
-            _ if is_exact || !unread.is_empty() => {}
-            [] => {}
-            [only] => return Ok(Shown::ShortFor(only.job_type.clone())),
-            several => {
-                return Ok(Shown::Nothing(format!(
-                    "{name} fits several types; {}",
-                    ask_for_full_name(several)
-                )));
-            }
-        }
         let commands = Below::augment_subcommands(clap::Command::new("job"));
         let commands = commands.get_subcommands().map(clap::Command::get_name);
         let mut near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
-        if near.is_empty() && wanted.chars().all(char::is_alphabetic) {
+        if !full_types.is_empty() {
+            near = format!("; {}", ask_for_full_name(&full_types));
+        } else if near.is_empty() && wanted.chars().all(char::is_alphabetic) {
             near = format!("; {}", about_command(wanted, &[]).unwrap_or_else(|| COMMANDS.to_owned()));
         } else if near.is_empty() {
             near = "; --find also looks in payloads and errors".to_owned();

@@ -13,11 +13,11 @@ use super::same_ids::SameIds;
 use crate::cli::options::hints::same_queue;
 use crate::cli::signals::QuitSignals;
 use crate::cli::{Connect, Failure, Options, Outcome, open_queues, print, print_err, print_warnings};
-use crate::model::{ActionEvent, Ended, Event, JobAction, Operation, Preview, Sink, TypeCount, Which};
+use crate::model::{ActionEvent, Ended, Event, JobAction, Operation, Preview, Sink, Which};
 use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
-use crate::postgres::{Purpose, Session, Slots};
-use crate::queue::{Queue, Reach};
+use crate::postgres::{Purpose, Slots};
+use crate::queue::Reach;
 use crate::text::{clean, count, counted};
 
 pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: OperationArgs) -> Outcome {
@@ -96,10 +96,15 @@ async fn run_each(
         }
         all => all.to_vec(),
     };
-    let full_type = match queues.first().map(|queue| operation(queue.name())) {
-        Some(first) => Box::pin(full_type_for(&session, &queues, &first, args)).await?,
-        None => None,
-    };
+    if let Some(Operation::Pause { job_type, .. }) = queues.first().map(|queue| operation(queue.name()))
+        && let types @ [_, ..] = Box::pin(types_shortened_to(&session, &queues, &job_type)).await.as_slice()
+    {
+        print_warnings(&[format!(
+            "no job has the type {}; {}",
+            clean(&job_type),
+            ask_for_full_name(types)
+        )]);
+    }
     let first_queue = queues.first().map(|queue| queue.name().to_owned()).unwrap_or_default();
     let output = Arc::new(Output { same_ids, first_queue, ..Output::default() });
     let (connect, settings) = (connect.clone(), conninfo.settings().to_vec());
@@ -114,14 +119,7 @@ async fn run_each(
     for (done, queue) in queues.iter().enumerate() {
         // Prefix the queue name only if there are several queues.
         let place = if queues.len() > 1 { format!("{}: ", queue.name()) } else { String::new() };
-        let mut operation = operation(queue.name());
-        match (&mut operation, &full_type) {
-            (Operation::Jobs { which: Which::All(only), .. }, Some(of)) => {
-                *only = only.clone().of_type(of);
-            }
-            (Operation::Pause { job_type, .. }, Some(of)) => job_type.clone_from(&of.job_type),
-            _ => {}
-        }
+        let operation = operation(queue.name());
         let (about, which) = match &operation {
             Operation::Jobs { queue, which: Which::Job(id), .. } => {
                 (format!("job {}: ", clean(id)), output.same_ids.which_job(queue, id))
@@ -150,34 +148,6 @@ async fn run_each(
         }
     }
     if failures.is_empty() { Ok(()) } else { Err(Failure::failed(failures.join("; "))) }
-}
-
-/// The one type for which the operation has a short name. Only a preview shows that choice, so `--yes` needs the full name.
-async fn full_type_for(
-    session: &Session,
-    queues: &[Queue],
-    operation: &Operation,
-    args: &OperationArgs,
-) -> Result<Option<TypeCount>, Failure> {
-    let has_preview = args.dry_run || !args.yes;
-    let wanted = match operation {
-        // The preview of an action says itself which types a name fits.
-        Operation::Jobs { .. } if has_preview => args.choice.job_type.as_ref(),
-        Operation::Pause { job_type, on: true, .. } => Some(job_type),
-        Operation::Pause { job_type, .. } if has_preview => Some(job_type),
-        _ => None,
-    };
-    let Some(wanted) = wanted.filter(|name| !name.is_empty()) else { return Ok(None) };
-    let mut types = types_shortened_to(session, queues, wanted).await;
-    if types.len() == 1 && has_preview {
-        return Ok(types.pop());
-    }
-    // Where a library pauses named queues, the name may be that of an empty one.
-    let is_pause = matches!(operation, Operation::Pause { on: true, .. });
-    if is_pause && types.iter().any(|of| of.named_queue.is_none()) {
-        return Err(Failure::usage(format!("pause: {}", ask_for_full_name(&types))));
-    }
-    Ok(None)
 }
 
 fn not_tried(left: usize, all: usize) -> String {

@@ -20,35 +20,44 @@ fn run(db: &Db, command: &str) -> String {
 }
 
 #[tokio::test]
-async fn reads_and_previews_take_a_short_name_that_fits_one_type() {
+async fn a_list_for_people_takes_a_short_name_that_fits_one_type_and_says_so() {
     let db = shop().await;
-    for command in [
-        "job retry --type charge_card --dry-run",
-        "job pause charge_card --dry-run",
-        "job --list --type charge_card",
-        "job charge_card",
-    ] {
-        let said = run(&db, command);
-        assert!(
-            said.contains("shop.tasks.charge_card") && !said.contains("full name"),
-            "{command}: {said}"
-        );
-        let said = run(&db, &command.replace("charge_card", "send"));
-        assert!(said.contains("full name: shop.mail.send or shop.tasks.send"), "{command}: {said}");
-        let said = run(&db, &command.replace("charge_card", "sync"));
-        assert!(said.contains("sync") && !said.contains("shop.tasks.sync"), "{command}: {said}");
-    }
+    let said = run(&db, "job --list --type charge_card");
+    assert!(said.contains("so this lists shop.tasks.charge_card") && said.contains("failed"), "{said}");
+    let said = run(&db, "job --list --type send");
+    assert!(said.contains("full name: shop.mail.send or shop.tasks.send"), "{said}");
+    let said = run(&db, "job --list --type sync");
+    assert!(said.contains("sync") && !said.contains("shop.tasks.sync"), "{said}");
 }
 
 #[tokio::test]
-async fn with_yes_a_short_name_changes_nothing() {
+async fn programs_and_actions_take_a_name_exactly_and_are_told_the_full_one() {
     let db = shop().await;
-    for command in ["job retry --type charge_card --yes", "job pause charge_card --yes"] {
-        let said = run(&db, command);
-        assert!(said.contains("full name: shop.tasks.charge_card"), "{command}: {said}");
+    for (command, code) in [
+        ("job --list --type charge_card --ids", 0),
+        ("job --list --type charge_card --json", 0),
+        ("job charge_card --json", 1),
+        ("job retry --type charge_card --dry-run", 0),
+        ("job retry --type charge_card --yes", 0),
+        ("job pause charge_card --dry-run", 0),
+        ("job pause charge_card --yes", 0),
+    ] {
+        let args: Vec<&str> = command.split(' ').chain(["--queue", "jobs", "-d", db.conninfo()]).collect();
+        let ran = program::run(&args, &[], "");
+        let said = format!("{}{}", ran.out, ran.err);
+        assert!(
+            ran.code == code && said.contains("full name: shop.tasks.charge_card"),
+            "{command}: {ran:?}"
+        );
+        assert_eq!(said.matches("shop.tasks.charge_card").count(), 1, "{command}: {said}");
+        assert!(!command.contains("--ids") || ran.out.is_empty(), "{ran:?}");
     }
-    let changes = "select (select count(*) from pgwake.jobs where status <> 'failed') + (select count(*) from pgwake.pauses)";
-    assert_eq!(db.connect().await.query_one(changes, &[]).await.unwrap().get::<_, i64>(0), 0);
+    let changes = "select (select count(*) from pgwake.jobs where status <> 'failed') || ' '
+                          || (select string_agg(job_type, ' ') from pgwake.pauses)";
+    assert_eq!(
+        db.connect().await.query_one(changes, &[]).await.unwrap().get::<_, String>(0),
+        "0 charge_card"
+    );
 }
 
 #[tokio::test]
