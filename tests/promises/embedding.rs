@@ -76,6 +76,11 @@ mod public_items_of_f6593e11;
 #[path = "stored/d6536417/items.rs"]
 mod public_items_of_d6536417;
 
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/9dc97e79/items.rs"]
+mod public_items_of_9dc97e79;
+
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]

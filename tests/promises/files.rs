@@ -6,7 +6,7 @@ use pgwake::tui::{Role, Themes};
 use ratatui::style::{Color, Modifier};
 use serde_json::{Value, json};
 
-use super::stored::{COMMITS, assert_kept, commits_that_changed, read, restore, succeed};
+use super::stored::{COMMITS, NEWEST, assert_kept, commits_that_changed, read, restore, succeed};
 use crate::program::run;
 use crate::support::server;
 
@@ -124,7 +124,7 @@ async fn the_profile_of_a_table_keeps_its_values_and_works() {
 
 #[test]
 fn the_profile_of_a_library_keeps_its_values() {
-    for commit in commits_that_changed("library.toml") {
+    for commit in commits_that_changed("library.toml").into_iter().chain([NEWEST]) {
         let text = read(commit, "library.toml");
         let profile = Profile::parse(&text, commit).unwrap();
         let mut old = parse_toml(&text);

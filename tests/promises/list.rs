@@ -75,7 +75,7 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
 
 #[test]
 fn the_lists_have_every_line_of_earlier_commits() {
-    let stored = super::stored::read(super::stored::COMMITS.last().unwrap(), "interface.txt");
+    let stored = super::stored::read(super::stored::NEWEST, "interface.txt");
     let mut listed = Lines::new();
     for line in stored.lines() {
         match line.strip_prefix("# ") {

@@ -14,6 +14,9 @@ pub const COMMITS: [&str; 11] = [
     "e04fb778", "f6593e11", "d6536417",
 ];
 
+/// It changed no format, so it has only its interface, its public items and a library's profile.
+pub const NEWEST: &str = "9dc97e79";
+
 /// The commits whose `file` differs from that of the commit before.
 pub fn commits_that_changed(file: &str) -> Vec<&'static str> {
     let mut commits = COMMITS.to_vec();
