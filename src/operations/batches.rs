@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use super::Stopper;
-use super::running_jobs::is_running;
 use super::undo_file::UndoWriter;
 use crate::model::{ActionEvent, Ended, Event, ShownJob, Sink};
 use crate::postgres::{Error, Session, sqlstate};
@@ -33,7 +32,7 @@ pub(super) struct Saving {
     /// The jobs that were saved and committed.
     pub jobs: u64,
     pub kept_open: u64,
-    /// The jobs that were running. They aren't saved.
+    /// The running jobs that weren't saved.
     pub running: u64,
     /// Whether it writes a time that may have only whole seconds.
     pub has_coarse_time: bool,
@@ -66,7 +65,7 @@ impl Batches<'_> {
         let Self { session, queue, .. } = self;
         match writer {
             Writer::Plain => queue.change_batch(session, change, jobs, None).await,
-            Writer::Saving(saving) if jobs.iter().all(is_running) => {
+            Writer::Saving(saving) if !jobs.iter().any(|job| queue.is_saved_for_undo(job)) => {
                 let found = queue.change_batch(session, change, jobs, None).await?;
                 saving.running += found.changed.jobs;
                 Ok(found)

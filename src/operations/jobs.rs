@@ -92,7 +92,7 @@ impl Operator {
         }
         if action == JobAction::GiveUp {
             preview.warnings.extend(running_jobs::warnings(queue, &preview));
-            let limit = undo::limit(queue, has_folder).filter(|_| has_waiting_jobs(&preview));
+            let limit = undo::limit(queue, has_folder).filter(|_| saves_any(queue, &preview));
             preview.warnings.extend(limit.map(|limit| caveats::sentence(&limit)));
             if which.filter().is_some() {
                 preview.ask_to_type();
@@ -114,7 +114,7 @@ impl Operator {
         let (stopper, sink) = (self.stopper(), self.sink.clone());
         let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let mut saving = None;
-        if action == JobAction::GiveUp && has_waiting_jobs(preview) {
+        if action == JobAction::GiveUp && saves_any(self.open_queue(name).await?.1, preview) {
             saving = self.begin_saving(name, preview).await?;
         }
         let (session, queue) = self.open_queue(name).await?;
@@ -152,7 +152,7 @@ impl Operator {
         }
         if action == JobAction::GiveUp
             && tally.done > 0
-            && has_waiting_jobs(preview)
+            && saves_any(queue, preview)
             && let Some(limit) = undo::limit(queue, has_folder)
         {
             ended.text += &format!("; {limit}");
@@ -189,9 +189,8 @@ fn add_effects(queue: &Queue, action: JobAction, usual: ActionCase, preview: &mu
     preview.warnings.extend(warning.map(|text| text.replacen("It won't", "A running job won't", 1)));
 }
 
-/// Only they are saved for an undo.
-fn has_waiting_jobs(preview: &Preview) -> bool {
-    !preview.jobs.iter().all(running_jobs::is_running)
+fn saves_any(queue: &Queue, preview: &Preview) -> bool {
+    preview.jobs.iter().any(|job| queue.is_saved_for_undo(job))
 }
 
 /// Such as `given up or asked to stop`, for a list with waiting and running jobs.

@@ -6,7 +6,6 @@ use std::collections::{HashMap, HashSet};
 use super::batches::{NAMED, Tally};
 use super::examples::add_types;
 use super::one_job::{DECLINED, Scene, add_live, case_of, changed_text, describe};
-use super::running_jobs::is_unheard;
 use crate::model::{
     ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, ListedJob, Preview, ShownJob, Sink,
 };
@@ -42,7 +41,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
             None => {
                 preview.takes_live_jobs |= scene.live_warning(&job.facts).is_some();
                 preview.jobs.push(job.shown.clone());
-                if is_unheard(scene, &job.facts) {
+                if scene.is_unheard(&job.facts) {
                     preview.unheard.push(id.clone());
                 }
                 types.insert(job.shown.version.clone(), job.facts.row.job_type.clone());

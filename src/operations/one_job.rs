@@ -3,11 +3,10 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::Tally;
-use super::running_jobs;
 use crate::model::{Hindrance, Holder, JobAction, JobFacts, JobRow, JobState, Preview};
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
-use crate::queue::profile::ActionCase;
+use crate::queue::profile::{ActionCase, Stop};
 use crate::queue::{Fate, LeaseDoubt, Queue};
 use crate::text::{age, ago, clean, job_name};
 
@@ -78,6 +77,13 @@ impl Scene<'_> {
         Some(format!("{}, {expiry}", facts.row.holder.as_deref().unwrap_or("unnamed")))
     }
 
+    /// Whether the job is only asked to stop, and no heartbeat shows a worker that would hear that.
+    pub(super) fn is_unheard(self, job: &JobFacts) -> bool {
+        let has_heartbeat =
+            self.queue.ways().leases_follow_heartbeats() && job.expires.is_some_and(|at| at > self.now);
+        self.queue.stop_of(self.action, job.row.state) == Some(Stop::Asks) && !has_heartbeat
+    }
+
     /// A warning if the action takes the job from a worker that may be alive.
     pub(super) fn live_warning(self, facts: &JobFacts) -> Option<String> {
         let worker =
@@ -123,7 +129,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
     let facts = job.facts;
     preview.jobs.push(job.shown);
     preview.target = describe(&facts);
-    if running_jobs::is_unheard(scene, &facts) {
+    if scene.is_unheard(&facts) {
         preview.unheard.push(id.to_owned());
     }
     let since = |at: DateTime<Utc>| scene.since(at);

@@ -1,27 +1,18 @@
 //! A give-up of jobs that run: whether a worker hears it, and the way back.
-//!
-//! They get no undo. A worker that hears the request, or that ends its run, writes the row again, and an undo wouldn't know it.
 
 use std::collections::HashSet;
 
 use super::batches::Tally;
 use super::ids::exact_ids;
-use super::one_job::{Scene, case_of};
-use crate::model::{JobAction, JobFacts, JobState, NextStep, Preview, ShownJob};
+use super::one_job::case_of;
+use crate::model::{JobAction, JobState, NextStep, Preview, ShownJob};
 use crate::postgres::Session;
-use crate::queue::profile::{ActionCase, Stop};
+use crate::queue::profile::ActionCase;
 use crate::queue::{Fate, Queue};
 use crate::text::{clean, counted, quote_shell};
 
-pub(super) fn is_running(job: &ShownJob) -> bool {
+fn is_running(job: &ShownJob) -> bool {
     job.state == Some(JobState::Running)
-}
-
-/// Whether the job is only asked to stop, and no heartbeat shows a worker that would hear that.
-pub(super) fn is_unheard(scene: Scene<'_>, job: &JobFacts) -> bool {
-    let has_heartbeat =
-        scene.queue.ways().leases_follow_heartbeats() && job.expires.is_some_and(|at| at > scene.now);
-    scene.queue.stop_of(scene.action, job.row.state) == Some(Stop::Asks) && !has_heartbeat
 }
 
 pub(super) fn warnings(queue: &Queue, preview: &Preview) -> Vec<String> {
@@ -38,7 +29,9 @@ pub(super) fn warnings(queue: &Queue, preview: &Preview) -> Vec<String> {
     if profile.library.is_none() && !profile.fencing.ignores_late_results() {
         warnings.push("A result that its worker records later may still count.".to_owned());
     }
-    warnings.push("A running job gets no undo.".to_owned());
+    if !preview.jobs.iter().all(|job| queue.is_saved_for_undo(job)) {
+        warnings.push("A running job gets no undo.".to_owned());
+    }
     warnings
 }
 

@@ -114,7 +114,7 @@ fn a_bad_deploy_and_a_dead_worker_both_show_and_one_key_releases() {
     assert_line(&app, 3, &["▶▲ charge_card jobs fail  since ", "z pause  f causes"]);
     assert_line(&app, 4, &[ERROR]);
     assert_shows(&app, (120, 36), &["510 failed for good, 82 retrying"]);
-    assert_line(&app, 5, &["a dead worker holds jobs  since ", "r release"]);
+    assert_line(&app, 5, &["a silent worker holds jobs  since ", "r release"]);
     assert_eq!(matched(&keys(&mut app, "r"), JobAction::Release).workers.unwrap(), ["pool-28291"]);
 }
 

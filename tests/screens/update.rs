@@ -621,7 +621,7 @@ fn a_silent_worker_without_leases_is_listed_last_and_later_dropped() {
     let names: Vec<&str> = app.workers().iter().map(|w| w.name.as_str()).collect();
     assert_eq!((names.last(), names.contains(&"gone")), (Some(&"quiet"), false), "{names:?}");
     let shown = super::alerts::text(&app, END as f64, 120, 36);
-    assert!(shown.contains(" · 1 alive") && !shown.contains("dead with jobs"), "{shown}");
+    assert!(shown.contains(" · 1 alive") && !shown.contains(" with jobs"), "{shown}");
 }
 
 #[test]

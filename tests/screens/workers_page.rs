@@ -144,7 +144,7 @@ fn a_worker_that_was_dead_before_the_lock_stays_dead() {
     lock_table(&mut sample, 100);
     send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     keys(&mut app, "4");
-    assert!(line_with(&app, SIZE, " w1 ").contains("silent 3m"), "{}", text(&app, SIZE));
+    assert!(line_with(&app, SIZE, "✖ w1 ").contains("silent 3m"), "{}", text(&app, SIZE));
     assert!(line_with(&app, SIZE, " w2 ").contains("waits for pid 22417"));
 }
 

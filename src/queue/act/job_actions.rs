@@ -207,6 +207,14 @@ impl Queue {
         self.case(ActionCase::of(action, state)).stop
     }
 
+    /// Whether a give-up saves this job for an undo. A running job's worker may write its row again, so a retry is its way back.
+    /// Only a library that has neither a retry nor a signal keeps the undo.
+    pub(crate) fn is_saved_for_undo(&self, job: &ShownJob) -> bool {
+        job.state != Some(JobState::Running)
+            || self.stop_of(JobAction::GiveUp, job.state).is_none()
+                && self.action_refusal(JobAction::Retry).is_some()
+    }
+
     /// Such as `released`. pgwake doesn't see whether a job heeds a signal, so it never says "stopped".
     pub(crate) fn done_word(&self, action: JobAction, state: Option<JobState>) -> &'static str {
         if self.stop_of(action, state).is_some() { "asked to stop" } else { action.done() }

@@ -19,7 +19,6 @@ use crate::postgres::Error;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SavedBatch {
     pub transaction: u64,
-    /// Only in older files.
     pub were_running: bool,
     /// Whether the give-up wrote its time into the rows.
     #[serde(default)]

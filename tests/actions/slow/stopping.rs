@@ -30,7 +30,7 @@ async fn x_is_not_offered_for_hung_jobs_but_takes_only_them_after_a_typed_count(
     let node = table.db.connect().await;
     run(&node, "listen \"public.oban_insert\"").await;
     let mut screen = Screen::start(&[table.db.conninfo()], &[], (120, 36));
-    let text = screen.wait_for("holds 3 of 3 leases");
+    let text = screen.wait_for("nothing finishes");
     assert!(!text.lines().nth(2).unwrap().contains("x give up"), "{text}");
     screen.press("x");
     screen.wait_for("beside the first run");
@@ -124,6 +124,9 @@ async fn a_request_to_stop_names_the_release_unless_a_heartbeat_shows_a_worker()
     {
         let table = Table::of("procrastinate").await;
         table.sql("truncate procrastinate_jobs cascade; select add_running(1, 'export')").await;
+        let cancel = "create function procrastinate_cancel_job_v1(bigint, bool, bool) returns bigint language sql
+                      as 'update public.procrastinate_jobs set abort_requested = $2 where id = $1 returning id'";
+        table.sql(cancel).await;
         table.sql(&format!("update procrastinate_workers set last_heartbeat = {heartbeat}")).await;
         let id = ask(&table.db.connect().await, "select id from procrastinate_jobs").await.unwrap();
         let ran = table.run(Whole, &["job", "give-up", &id, "--live", "--yes"]);

@@ -189,7 +189,7 @@ async fn wake_ups_missing_is_helped_by_wake() {
 #[tokio::test]
 async fn worker_gone_is_helped_by_release() {
     let scene = Scene::own(&[running("box", "-4 min", "1 h"), worker("box", "-3 min", "")]).await;
-    scene.work_goes_on("dead worker", "r release 1 job", "1").await;
+    scene.work_goes_on("silent worker", "r release 1 job", "1").await;
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ async fn until(client: &Client, jobs: i64, condition: &str) {
 }
 
 /// The worker `gone` holds a lease that lasts for an hour, and its last heartbeat is five minutes old. Returns the dialog of `r`.
-async fn release_of_worker_with(backend: &str) -> (Db, Client, Screen, String) {
+async fn release_of_worker_with(backend: &str, title: &str) -> (Db, Client, Screen, String) {
     let (db, client, mut screen) = open(&format!(
         "select pgwake.enqueue('mail');
          select from pgwake.claim('gone', lease => '1 h');
@@ -30,7 +30,7 @@ async fn release_of_worker_with(backend: &str) -> (Db, Client, Screen, String) {
          values ('gone', 'jobs', 'box', 7, '0.1.0', now() - interval '1 day', now() - interval '5 min', {backend})"
     ))
     .await;
-    screen.wait_for("r release");
+    screen.wait_for(title);
     screen.press("r");
     let text = screen.wait("the preview", |text| text.contains("Ctrl-Y copy"));
     (db, client, screen, text)
@@ -38,7 +38,8 @@ async fn release_of_worker_with(backend: &str) -> (Db, Client, Screen, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn enter_releases_the_unexpired_lease_of_a_dead_worker_without_a_warning() {
-    let (_db, client, mut screen, text) = release_of_worker_with("2147483647").await;
+    let (_db, client, mut screen, text) =
+        release_of_worker_with("2147483647", "a dead worker holds jobs").await;
     assert!(text.contains("Enter confirm") && !text.contains("twice"), "{text}");
     assert!(text.contains("Its worker is gone: gone is dead."), "{text}");
     screen.press("\r");
@@ -47,7 +48,7 @@ async fn enter_releases_the_unexpired_lease_of_a_dead_worker_without_a_warning()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn missed_heartbeats_leave_the_warning_and_the_typed_confirmation_of_a_release() {
-    let (_db, _client, _screen, text) = release_of_worker_with("null").await;
+    let (_db, _client, _screen, text) = release_of_worker_with("null", "a silent worker holds jobs").await;
     assert!(text.contains("it runs twice") && text.contains("Type 1 to confirm"), "{text}");
     assert!(text.contains("Its worker may be gone: gone has sent no heartbeat for 5m"), "{text}");
     assert!(!text.contains("dead"), "{text}");

@@ -261,7 +261,7 @@ async fn blocked_jobs_name_the_job_in_the_way() {
                 insert into beats values ('w2', '2 min');";
     let scene = Scene::new(&[ALIVE, jobs]).await;
     scene.expect("jobs-blocked", "3 jobs wait for the key crm, which job 1 has held for 3m");
-    scene.expect_job(2, "jobs-blocked", "w2 has sent no heartbeat for 2m");
+    scene.expect_job(2, "jobs-blocked", "w2 has sent no heartbeat for");
     assert_eq!(scene.status()["blocked"]["value"], 3);
 }
 

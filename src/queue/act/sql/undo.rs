@@ -98,8 +98,9 @@ impl LibraryBuilder<'_> {
         }
         // A `SavedBatch`.
         let batch = format!(
-            "json_build_object('transaction', pg_current_xact_id()::text::int8, 'were_running', false,\n  \
-             'jobs', array(select json_build_object({job}) from {rows})) as saved"
+            "json_build_object('transaction', pg_current_xact_id()::text::int8, 'were_running', {},\n  \
+             'jobs', array(select json_build_object({job}) from {rows})) as saved",
+            case == ActionCase::GiveUpRunning
         );
         self.change(case, &returning, &format!(",\n       {batch}"))
     }

@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use super::leases::NO_LOCK;
 use super::{Place, Section, age_note};
 use crate::model::{
-    BudgetState, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence, WorkerState,
+    BudgetState, Death, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence, WorkerState,
 };
 use crate::text::{count, millis, percent, width};
 use crate::tui::paint::Piece;
@@ -151,9 +151,13 @@ fn counts_by_state(ui: Ui<'_>, sample: &Sample, roster: &Roster) -> Vec<Piece> {
         pieces.push(ui.piece(format!(" · {missing} missing"), Role::Warn));
     }
     let holds = |name: &str| ui.app.holder_named(name).is_some_and(|holder| holder.held > 0);
-    let dead = roster.on_record().filter(|worker| worker.is_dead() && holds(&worker.name)).count();
-    if dead > 0 {
-        pieces.push(ui.piece(format!(" · {dead} dead with jobs"), Role::Warn));
+    let beyond_limit =
+        Vec::from_iter(roster.on_record().filter(|worker| worker.is_dead() && holds(&worker.name)));
+    if !beyond_limit.is_empty() {
+        let is_proven =
+            beyond_limit.iter().all(|worker| worker.status.death().is_some_and(Death::is_proven));
+        let state = if is_proven { "dead" } else { "silent" };
+        pieces.push(ui.piece(format!(" · {} {state} with jobs", beyond_limit.len()), Role::Warn));
     }
     pieces
 }
