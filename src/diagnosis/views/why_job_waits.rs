@@ -212,7 +212,7 @@ fn explain_abandoned(lease: &Lease, death: Option<Death>, facts: Facts<'_>) -> W
         return because(worker_gone::FINDING.name, text).helps(JobAction::Release);
     }
     let whose = match death {
-        Some(Death::Silent) => format!("{}, its lease", facts.about_death(lease)),
+        Some(Death::Silent | Death::Unregistered) => format!("{}, its lease", facts.about_death(lease)),
         _ => format!("the lease of {holder}"),
     };
     let overdue_s = -left.unwrap_or(0.0);

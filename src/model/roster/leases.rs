@@ -99,13 +99,20 @@ impl Roster {
             return Some(Death::Restarted);
         }
         if is_dead {
-            return Some(Death::Silent);
+            return self.rows_of(held.holder).map(RosterEntry::cause_of_death).max();
         }
         if self.has_outlived_all(held) {
             return Some(Death::AllSilent);
         }
         let has_expired = held.expires.is_some_and(|at| at <= self.taken_at && !self.does_lock_explain(at));
-        (has_expired && self.ways.leases_follow_heartbeats()).then_some(Death::Silent)
+        if !has_expired || !self.ways.leases_follow_heartbeats() {
+            return None;
+        }
+        // Without a worker's row, profiles end a lease at its start, and may have no name for its holder.
+        let has_no_length =
+            held.expires.zip(held.since).is_some_and(|(end, start)| end <= start + SAME_START);
+        let lacks_row = has_no_length || held.holder.starts_with("no ");
+        Some(if lacks_row { Death::Unregistered } else { Death::Silent })
     }
 
     /// Where a job doesn't name its worker: whether a worker has died, and every live one started after the job did.

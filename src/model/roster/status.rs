@@ -21,6 +21,8 @@ pub(crate) enum Death {
     Unlocked,
     /// The limit for its heartbeats has passed, or a lease that follows them has expired.
     Silent,
+    /// Its row is gone, so nothing says when its last heartbeat was. A successor may remove the row of a silent worker.
+    Unregistered,
     /// The job doesn't name its worker, and every worker that could hold it is beyond its limit for heartbeats.
     AllSilent,
 }

@@ -102,7 +102,13 @@ impl RosterEntry {
     /// For a worker that [`Self::is_dead`].
     pub(super) fn cause_of_death(&self) -> Death {
         let has_lost_session = self.report().is_some_and(|row| row.connected == Some(false));
-        if has_lost_session { Death::SessionGone } else { Death::Silent }
+        if has_lost_session {
+            return Death::SessionGone;
+        }
+        // A profile lists a holder that has no row as a worker without queues.
+        let is_stand_in =
+            self.of_library().is_some_and(|row| row.queues.as_ref().is_some_and(Vec::is_empty));
+        if is_stand_in { Death::Unregistered } else { Death::Silent }
     }
 
     /// Whether it has never had a row.

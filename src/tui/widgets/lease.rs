@@ -114,6 +114,7 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine, cells: usize) 
         | WorkerEvidence::Dead(Death::Silent | Death::AllSilent)
         | WorkerEvidence::OthersRestarted
         | WorkerEvidence::HasSuccessor => missing(format!("silent {}", age(seconds))),
+        WorkerEvidence::Dead(Death::Unregistered) => missing("not registered".to_owned()),
         WorkerEvidence::Dead(Death::Unlocked) => missing("lost lock".to_owned()),
         WorkerEvidence::Dead(_) => missing(format!("dead {}", ago(seconds))),
         WorkerEvidence::SignedOff | WorkerEvidence::SessionEnded | WorkerEvidence::AllSessionsEnded => {

@@ -29,10 +29,7 @@ impl Facts<'_> {
             WorkerEvidence::Dead(Death::AllSilent) => {
                 "every possible holder has stopped its heartbeats".to_owned()
             }
-            // Profiles use such words where the worker's row is gone.
-            WorkerEvidence::Dead(Death::Silent) if holder.is_empty() || holder.starts_with("no ") => {
-                "the worker is no longer registered".to_owned()
-            }
+            WorkerEvidence::Dead(Death::Unregistered) => format!("{name} is no longer registered"),
             WorkerEvidence::Dead(Death::Silent) if status.since.is_none() => {
                 format!("{name} has stopped its heartbeats")
             }

@@ -26,7 +26,7 @@ async fn a_hangfire_server_without_a_row_is_dead() {
              insert into hangfire.server values ('w2', '{}', now() + interval '1 h')",
         )
         .await;
-    assert_check(&table, 1, "w1 has sent no heartbeat for 10m");
+    assert_check(&table, 1, "w1 is no longer registered");
     table.sql("update hangfire.server set id = 'w1'").await;
     assert_check(&table, 0, "0 ready");
 }
