@@ -250,6 +250,7 @@ impl Estimator {
             are_jobs_dropped: self.pace.are_jobs_dropped(sample.taken_at),
         };
         sample.activity.named_queues = self.named_queues.update(sample, context);
+        self.pace.follow_named_queues(sample, self.counters);
         if let Some(reads) = read.claims.take() {
             claims::add_success(sample, &pace, reads);
         }

@@ -4,34 +4,59 @@
 //!
 //! 1. pgwake follows the first waiting jobs by id, and looks them up again in each pass.
 //! 2. Each has started, is done, has vanished, or still waits. That gives the [`Departures`].
-//! 3. A job that still waits is *overtaken* if a later one has started, or if many later ids are gone.
-//! 4. Up to ten overtaken jobs are leftovers, and the job behind them says how late the queue is. More are a type that starves.
+//! 3. A job that still waits is *left behind* if a later one of its named queue has started, or if many later ids are gone. Those
+//!    ids name no queue, so they count only while `named_queues` doesn't put them down to another.
+//! 4. Up to ten such jobs are leftovers, and so is any job after a week. The job behind them says how late the queue is. More
+//!    are a type that starves.
 //!
-//! Example: jobs 1, 2 and 3 have waited for 600, 20 and 10 s. In the next pass, job 2 is done. So job 1 is overtaken, and the
+//! Example: jobs 1, 2 and 3 have waited for 600, 20 and 10 s. In the next pass, job 2 is done. So job 1 is left behind, and the
 //! others have waited for 10 s.
 
 use chrono::{DateTime, Utc};
 
+use super::history::Sums;
 use super::observation::{FirstJobs, Followed};
 use crate::model::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
 };
-use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample, UnheardJob};
+use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, QueuePace, Sample, Served, UnheardJob};
 use crate::queue::FirstJob;
 use crate::text::clean;
 
 /// Twice what one read can return, which leaves room for jobs that a new due time has moved back.
 const MOST_FOLLOWED: usize = (MOST_LEFTOVERS + 1) * 4;
 
+#[derive(Default)]
 struct Waiting {
     /// With the due time that it had when it was first seen.
     job: FirstJob,
     is_replaced: bool,
+    /// Whether a later job of any named queue has passed it.
     is_overtaken: bool,
+    /// The same for a job of its own.
+    is_passed_in_queue: bool,
+    are_later_ids_gone: bool,
+    /// Whether those ids are known to be another queue's.
+    are_ids_of_others: bool,
     /// Ids up to this one were gone before it was seen to wait. A retried job has an old id, but they didn't pass it.
     joined_after: Option<i64>,
     /// Set if a listener was away when it became due.
     listener_back: Option<ListenerBack>,
+}
+
+impl Waiting {
+    fn is_left_behind(&self) -> bool {
+        self.is_passed_in_queue || self.are_later_ids_gone && !self.are_ids_of_others
+    }
+
+    /// Whether the job of this run was behind it. A run may begin between two reads of a pass, and show only in the next.
+    fn is_ahead_of(&self, run: &Lease) -> bool {
+        match (run.run.due, run.id.parse::<i64>(), self.job.id.parse::<i64>()) {
+            (Some(due), ..) => (due - self.job.due).as_seconds_f64() > SAME_AGE_S,
+            (None, Ok(id), Ok(own_id)) => id > own_id,
+            _ => true,
+        }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -77,17 +102,16 @@ impl LineWatch {
         read: &FirstJobs,
         new_runs: &[&Lease],
         has_retried: bool,
+        served: Served,
     ) -> Departures {
         let may_be_pushed_out = has_retried && read.jobs.len() > MOST_LEFTOVERS;
         let front_moved = new_runs.iter().any(|run| self.is_from_front(run));
         let mut left = Departures { front_moved, ..Departures::default() };
-        // A later job that starts without having been among the first was behind them all.
-        let is_outsider = |run: &&Lease| {
-            run.attempts <= Some(1)
-                && !self.is_from_front(run)
-                && self.waiting.iter().all(|it| it.job.id != run.id)
-        };
-        let mut overtaken_before = new_runs.iter().any(is_outsider).then_some(DateTime::<Utc>::MAX_UTC);
+        let is_outsider =
+            |run: &&Lease| run.attempts <= Some(1) && self.waiting.iter().all(|it| it.job.id != run.id);
+        let outsiders = Vec::from_iter(new_runs.iter().copied().filter(is_outsider));
+        let mut started = Vec::new();
+        let mut vanished = Vec::new();
         for (place, mut known) in std::mem::take(&mut self.waiting).into_iter().enumerate() {
             let again = read.jobs.iter().find(|job| job.id == known.job.id);
             let found = read.found.as_ref().and_then(|found| found.get(&known.job.id));
@@ -99,7 +123,7 @@ impl LineWatch {
                 left.succeeded |= state == Some(JobState::Done);
                 left.restarted |= !is_work;
                 left.first_left |= place == 0;
-                overtaken_before = overtaken_before.max(Some(known.job.due));
+                started.push(known.job);
             } else if again.is_some()
                 || state == Some(JobState::Ready)
                 || may_be_pushed_out && read.found.is_none()
@@ -116,10 +140,23 @@ impl LineWatch {
                 left.vanished |= may_have_run && known.job.attempts <= Some(FRESH_ATTEMPTS);
                 left.restarted |= may_have_run && known.job.attempts > Some(FRESH_ATTEMPTS);
                 left.first_left |= may_have_run && place == 0;
+                vanished.extend(may_have_run.then_some(known.job));
             }
         }
         for known in &mut self.waiting {
-            known.is_overtaken |= Some(known.job.due) < overtaken_before;
+            let own = known.job.named_queue.clone();
+            for run in outsiders.iter().filter(|run| known.is_ahead_of(run)).collect::<Vec<_>>() {
+                known.is_overtaken = true;
+                known.is_passed_in_queue |= run.served_as(served).unwrap_or("") == own;
+            }
+            for job in started.iter().filter(|job| job.due > known.job.due) {
+                known.is_overtaken = true;
+                known.is_passed_in_queue |= job.named_queue == own;
+            }
+            // One of the missing ids is then known to be its queue's.
+            let is_behind = |job: &FirstJob| (job.due - known.job.due).as_seconds_f64() > WAITS_S;
+            known.is_passed_in_queue |= known.are_later_ids_gone
+                && vanished.iter().any(|job| job.named_queue == own && is_behind(job));
         }
         self.add(read);
         left
@@ -130,14 +167,12 @@ impl LineWatch {
             if self.waiting.iter().all(|known| known.job.id != job.id) {
                 self.waiting.push(Waiting {
                     job: job.clone(),
-                    is_replaced: false,
-                    is_overtaken: false,
-                    listener_back: None,
                     joined_after: if (self.last_front - job.due).as_seconds_f64() <= WAITS_S {
                         self.last_gone
                     } else {
                         None
                     },
+                    ..Waiting::default()
                 });
             }
         }
@@ -186,14 +221,13 @@ impl LineWatch {
         self.waiting.iter().filter_map(|known| known.job.id.parse::<i64>().ok()).filter(|id| *id >= 0)
     }
 
-    /// Marks the jobs that the rows show to be overtaken. `last_id` is the newest id that was handed out, and several
-    /// jobs have ended that became due after `served_after`.
+    /// Marks the jobs that the rows show to be overtaken. `last_id` is the newest id that was handed out.
     pub(super) fn mark_overtaken(
         &mut self,
         sample: &Sample,
         pace: &Pace,
         last_id: Option<i64>,
-        served_after: Option<DateTime<Utc>>,
+        ends: &Sums,
         read: &Followed,
     ) {
         let newest_run =
@@ -221,9 +255,36 @@ impl LineWatch {
                     .id
                     .parse::<i64>()
                     .is_ok_and(|id| Some(id).max(known.joined_after) <= before_gap);
-            known.is_overtaken |= is_before_gap && may_have_worked
-                || served_after.is_some_and(|at| (at - due).as_seconds_f64() > WAITS_S);
-            known.is_overtaken &= !known.is_replaced;
+            let is_passed = |served_after: Option<DateTime<Utc>>| {
+                served_after.is_some_and(|at| (at - due).as_seconds_f64() > WAITS_S)
+            };
+            known.are_later_ids_gone |= is_before_gap && may_have_worked;
+            known.is_overtaken |= known.are_later_ids_gone || is_passed(ends.served_after);
+            if !known.is_passed_in_queue && is_passed(ends.served_after) {
+                let served = sample.ways.workers_serve;
+                known.is_passed_in_queue = is_passed(ends.served_after_in(served, &known.job.named_queue));
+            }
+            if known.is_replaced {
+                known.is_overtaken = false;
+                known.is_passed_in_queue = false;
+                known.are_later_ids_gone = false;
+            }
+        }
+    }
+
+    /// Adds what is known about each job's own named queue.
+    pub(super) fn compare_with(&mut self, paces: &mut [QueuePace]) {
+        for known in self.waiting.iter_mut().filter(|known| !known.is_replaced) {
+            let Some(pace) = paces.iter_mut().find(|pace| pace.name == known.job.named_queue) else {
+                continue;
+            };
+            let was_left_behind = known.is_left_behind();
+            known.is_passed_in_queue |= pace.has_passed(known.job.due);
+            known.are_ids_of_others |= !pace.is_overtaken;
+            if was_left_behind && !known.is_left_behind() {
+                // That was the wait of the job behind it.
+                pace.waits_since = None;
+            }
         }
     }
 
@@ -250,7 +311,8 @@ impl LineWatch {
         let waited_s = |known: &Waiting| (now - known.job.due).as_seconds_f64().max(0.0);
         let is_forgotten = |known: &Waiting| now - known.job.due > FORGOTTEN_AFTER;
         let first = self.waiting.first()?;
-        let mut overtaken = self.waiting.iter().take_while(|known| known.is_overtaken).count();
+        let mut overtaken =
+            self.waiting.iter().take_while(|known| known.is_left_behind() || is_forgotten(known)).count();
         let mut forgotten = 0;
         if self.skips_forgotten {
             forgotten = self.waiting[..overtaken].iter().filter(|known| is_forgotten(known)).count();
@@ -265,6 +327,7 @@ impl LineWatch {
             overtaken: Vec::new(),
             has_more: forgotten > MOST_LEFTOVERS,
             others_s: self.waiting.get(overtaken).map(waited_s),
+            others_in: self.waiting.get(overtaken).map(|known| known.job.named_queue.clone()),
         };
         for known in &self.waiting[..overtaken] {
             line.overtaken.push(OvertakenJob { id: clean(&known.job.id), due: known.job.due });
@@ -292,15 +355,17 @@ mod tests {
         }
         let pace = Pace { known_since: Some(now), ..Pace::default() };
         let mut line = LineWatch::default();
-        line.mark_overtaken(&sample, &pace, Some(5_000), None, &Followed::default());
-        let jobs = vec![FirstJob { id: "7".to_owned(), due: now, attempts: Some(0) }];
+        line.mark_overtaken(&sample, &pace, Some(5_000), &Sums::default(), &Followed::default());
+        let jobs =
+            vec![FirstJob { id: "7".to_owned(), due: now, attempts: Some(0), ..FirstJob::default() }];
         line.update(
             &FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: None },
             &[],
             false,
+            Served::Table,
         );
         for (last_id, is_overtaken) in [(5_000, false), (5_100, true)] {
-            line.mark_overtaken(&sample, &pace, Some(last_id), None, &Followed::default());
+            line.mark_overtaken(&sample, &pace, Some(last_id), &Sums::default(), &Followed::default());
             assert_eq!(line.is_first_overtaken(), is_overtaken, "{last_id}");
         }
     }
@@ -312,6 +377,7 @@ mod tests {
             id: id.to_string(),
             due: now - TimeDelta::seconds(waited_s),
             attempts: Some(0),
+            ..FirstJob::default()
         };
         let still_ready = FoundJob { state: Some(JobState::Ready), attempts: Some(0) };
         for found in [Some(HashMap::from([("99".to_owned(), still_ready)])), None] {
@@ -325,6 +391,7 @@ mod tests {
                 },
                 &[],
                 false,
+                Served::Table,
             );
             let released = FirstJobs {
                 jobs: (1..=11).map(|id| job(id, 0)).collect(),
@@ -332,7 +399,7 @@ mod tests {
                 has_put_off_job: false,
                 found,
             };
-            line.update(&released, &[], true);
+            line.update(&released, &[], true, Served::Table);
             line.accept_due_times(&released);
             assert_eq!(line.first_wait_s(now), Some(700.0));
         }
@@ -345,6 +412,7 @@ mod tests {
             id: id.to_owned(),
             due: now - TimeDelta::seconds(waited_s),
             attempts: Some(0),
+            ..FirstJob::default()
         };
         let mut line = LineWatch::default();
         let jobs = vec![job("1", 600), job("2", 20), job("3", 10)];
@@ -352,6 +420,7 @@ mod tests {
             &FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: None },
             &[],
             false,
+            Served::Table,
         );
         assert_eq!(line.describe(now), None);
 
@@ -362,10 +431,53 @@ mod tests {
             &FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found },
             &[],
             false,
+            Served::Table,
         );
         assert!(left.succeeded && !left.first_left);
         let described = line.describe(now).unwrap();
         assert_eq!(Vec::from_iter(described.overtaken.iter().map(|job| job.id.as_str())), ["1"]);
         assert_eq!(described.others_s, Some(10.0));
+    }
+
+    fn job_of(named_queue: &str, id: &str, waited_s: i64) -> FirstJob {
+        let due = DateTime::UNIX_EPOCH - TimeDelta::seconds(waited_s);
+        FirstJob { id: id.to_owned(), named_queue: named_queue.to_owned(), due, attempts: Some(0) }
+    }
+
+    fn read_of(jobs: &[FirstJob]) -> FirstJobs {
+        FirstJobs { jobs: jobs.to_vec(), skips_forgotten: false, has_put_off_job: false, found: None }
+    }
+
+    #[test]
+    fn only_a_later_job_of_its_own_queue_leaves_a_job_behind() {
+        let waiting = read_of(&[job_of("mail", "5", 600)]);
+        // The last run began between two reads of the pass before, and was ahead in the line.
+        for (named_queue, waited_s, is_leftover) in
+            [("mail", 20, true), ("other", 20, false), ("mail", 602, false)]
+        {
+            let mut line = LineWatch::default();
+            line.update(&waiting, &[], false, Served::Queue);
+            let mut run = Lease { named_queue: Some(named_queue.to_owned()), ..Lease::default() };
+            run.run.due = Some(DateTime::UNIX_EPOCH - TimeDelta::seconds(waited_s));
+            line.update(&waiting, &[&run], false, Served::Queue);
+            assert_eq!(
+                line.describe(DateTime::UNIX_EPOCH).is_some(),
+                is_leftover,
+                "{named_queue} {waited_s}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_job_of_over_a_week_needs_no_overtaking_and_excuses_no_younger_one() {
+        let mut line = LineWatch::default();
+        line.update(
+            &read_of(&[job_of("mail", "1", 8 * 86_400), job_of("mail", "2", 600)]),
+            &[],
+            false,
+            Served::Queue,
+        );
+        let described = line.describe(DateTime::UNIX_EPOCH).unwrap();
+        assert_eq!((described.overtaken.len(), described.others_s), (1, Some(600.0)));
     }
 }

@@ -23,7 +23,7 @@ use super::shrinking::{Front, Shrinking};
 use super::times::{latest, seconds_before, seconds_between};
 use crate::config::Thresholds;
 use crate::model::constants::{FEW_FAILED, HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
-use crate::model::{Lease, Line, Pace, Proof, Reading, Sample, Trouble};
+use crate::model::{JobState, Lease, Line, Pace, Proof, Reading, Sample, Trouble};
 
 /// A give-up may be committed this long after the time that it records.
 const COMMIT_S: f64 = 5.0;
@@ -133,17 +133,10 @@ impl Progress {
             if self.has_worked_since(worked_before) {
                 self.line.accept_due_times(first_jobs);
             }
-            self.line.mark_overtaken(sample, &pace, counters.last_id, ends.served_after, read);
-            sample.activity.line = self.line.describe(now);
+            self.line.mark_overtaken(sample, &pace, counters.last_id, ends, read);
+            sample.activity.line = self.describe_line(now, counters);
             pace.is_first_overtaken = self.line.is_first_overtaken();
             pace.unheard_job = self.line.find_unheard(sample);
-            if counters.do_retried_jobs_wait && sample.activity.line.is_none() {
-                sample.activity.line = Some(Line {
-                    overtaken: Vec::new(),
-                    has_more: false,
-                    others_s: self.line.first_wait_s(now),
-                });
-            }
         }
         pace.dropped = self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
         pace.shrinks_by = self.shrinks_by(sample, &change, ends);
@@ -158,6 +151,19 @@ impl Progress {
             sample.vitals.oldest_ready = Reading::at_least(Some(seconds), sample.taken_at);
         }
         pace
+    }
+
+    /// Corrects the line of a sample that had the first jobs, once the pace of its named queues is known.
+    pub(super) fn follow_named_queues(&mut self, sample: &mut Sample, counters: FromCounters) {
+        if self.was_line_read && !sample.activity.named_queues.is_empty() {
+            self.line.compare_with(&mut sample.activity.named_queues);
+            sample.activity.line = self.describe_line(sample.taken_at, counters);
+        }
+    }
+
+    fn describe_line(&self, now: DateTime<Utc>, counters: FromCounters) -> Option<Line> {
+        let redated = || Line { others_s: self.line.first_wait_s(now), ..Line::default() };
+        self.line.describe(now).or_else(|| counters.do_retried_jobs_wait.then(redated))
     }
 
     /// The moment before, unless anything may have happened since. It's replaced by this sample's.
@@ -191,10 +197,14 @@ impl Progress {
         }
         let new_runs: Vec<&Lease> = before.map_or_else(Vec::new, |before| before.new_runs_in(sample));
         let may_be_unknown = counters.may_unknown_rows_grow && !self.is_followed_job_deleted(read);
-        let by_id = read
-            .first_jobs
-            .as_ref()
-            .map(|first_jobs| self.line.update(first_jobs, &new_runs, counters.do_retried_jobs_wait));
+        let by_id = read.first_jobs.as_ref().map(|first_jobs| {
+            self.line.update(
+                first_jobs,
+                &new_runs,
+                counters.do_retried_jobs_wait,
+                sample.ways.workers_serve,
+            )
+        });
         let was_line_read = std::mem::replace(&mut self.was_line_read, by_id.is_some());
         let (Some(before), Some(now)) = (before, &self.before) else { return Change::default() };
         let left = match by_id {
@@ -347,7 +357,7 @@ impl Progress {
 
     /// While jobs are late without a break: when the first of them became due.
     fn late_since(&mut self, sample: &Sample, limit_s: f64) -> Option<DateTime<Utc>> {
-        let late_s = oldest_in_turn_s(sample).filter(|seconds| *seconds > limit_s);
+        let late_s = longest_wait_s(sample).filter(|seconds| *seconds > limit_s);
         let due = late_s.and_then(|seconds| seconds_before(sample.taken_at, seconds));
         self.late_since = due.map(|due| self.late_since.unwrap_or(due));
         self.late_since
@@ -373,6 +383,22 @@ pub(super) fn oldest_in_turn_s(sample: &Sample) -> Option<f64> {
         Some(line) => line.others_s,
         None => oldest_ready_s(sample),
     }
+}
+
+/// The same, if each resumed job waits only since its resume.
+fn longest_wait_s(sample: &Sample) -> Option<f64> {
+    let in_turn_s = oldest_in_turn_s(sample)?;
+    let Some(newest) = sample.activity.resumed.first() else { return Some(in_turn_s) };
+    let Some(ready) = sample.groups.by_type.get(&JobState::Ready).and_then(Reading::current) else {
+        // The oldest job may be of any type.
+        return Some(in_turn_s.min(seconds_between(newest.at, sample.taken_at)));
+    };
+    let mut longest_s: f64 = 0.0;
+    for of in &ready.types {
+        let waited_s = of.edge.unwrap_or(0.0).min(in_turn_s);
+        longest_s = longest_s.max(waited_s.min(sample.resumed_s(&of.job_type).unwrap_or(waited_s)));
+    }
+    Some(longest_s)
 }
 
 /// The last start or end that the table records.

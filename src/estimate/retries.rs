@@ -115,8 +115,10 @@ mod tests {
         let at = |second| DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
         let mut sample = Sample::empty("jobs", at(second));
         sample.counts.failed = Reading::exact(failed, at(second));
-        let jobs =
-            due.iter().map(|due| FirstJob { id: due.to_string(), due: at(*due), attempts: None }).collect();
+        let jobs = due
+            .iter()
+            .map(|due| FirstJob { id: due.to_string(), due: at(*due), ..FirstJob::default() })
+            .collect();
         let mut read = FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: None };
         retries.follow(&sample);
         retries.redate(&mut read, &sample);

@@ -108,7 +108,7 @@ fn a_job_from_a_listeners_absence_has_lost_its_wake_up_unless_it_only_waits_its_
         };
         sample.activity.pace.as_mut().unwrap().unheard_job = Some(job);
         let overtaken = vec![OvertakenJob { id: "7".to_owned(), due }];
-        sample.activity.line = is_overtaken.then_some(Line { overtaken, has_more: false, others_s: None });
+        sample.activity.line = is_overtaken.then_some(Line { overtaken, ..Line::default() });
         assert_eq!(verdict(&sample).name == "wake-ups-missing", is_overtaken);
     }
 }

@@ -88,7 +88,10 @@ impl Blamed {
             && judged.verdict == Verdict::Bad
             && judged.culprits.iter().any(|culprit| matches!(culprit, Culprit::Lease(_)))
         {
-            for stuck in rows(facts, Summary::default()).into_iter().filter_map(|row| row.stuck) {
+            for stuck in rows(facts, Summary { culprits: judged.culprits.clone(), ..Summary::default() })
+                .into_iter()
+                .filter_map(|row| row.stuck)
+            {
                 for holder in stuck.holders {
                     raise(&mut self.workers, holder, level);
                 }

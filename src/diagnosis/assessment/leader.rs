@@ -4,6 +4,7 @@
 //! it leads throughout.
 
 use crate::diagnosis::rule::finding::{Finding, Judged, Verdict};
+use crate::diagnosis::rule::kind::Kind;
 
 /// What the alerts remember of the leading problem.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -19,7 +20,8 @@ impl Leader {
     /// `None` unless the first finding holds.
     pub(super) fn of(ranked: &[(&'static Finding, Judged)]) -> Option<Self> {
         let ((finding, judged), others) = ranked.split_first()?;
-        if judged.verdict != Verdict::Bad {
+        // Leftovers last for days, and lead only while nothing else is wrong.
+        if judged.verdict != Verdict::Bad || finding.kind == Kind::Leftovers {
             return None;
         }
         let has_symptom = |cause: &&Finding| {

@@ -18,7 +18,7 @@ finding! {
     name: "leftovers",
     title: "jobs were left behind",
     when_over: "no jobs are left behind any more",
-    fires_when: "later work has overtaken up to ten late jobs, or any number after a week; or a lease is older than a week",
+    fires_when: "later jobs of their named queue have overtaken up to ten late jobs, or a job or a lease is older than a week",
     gauge: Gauge::Explains(figures::OLDEST),
     policy: Policy::Warning,
     kind: Kind::Leftovers,
@@ -60,9 +60,14 @@ fn judge(facts: Facts<'_>) -> Judged {
             Some(Culprit::Type(name)) if !name.is_empty() => format!(" ({name})"),
             _ => String::new(),
         };
+        let ready = quality.counted(jobs.len() as u64, "ready job");
+        let are_forgotten = jobs.iter().all(|job| sample.taken_at - job.due > FORGOTTEN_AFTER);
+        parts.push(match are_forgotten {
+            true => format!("{ready} older than a week"),
+            false => format!("later work has overtaken {ready}"),
+        });
         parts.push(format!(
-            "later work has overtaken {} · job {}{kind} has waited {}",
-            quality.counted(jobs.len() as u64, "ready job"),
+            "job {}{kind} has waited {}",
             first.id,
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
@@ -96,7 +101,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
-    let explains_late_jobs = !facts.harms().has(Harm::Stopped) && is_one_type_late(facts);
+    let work = &facts.records().table;
+    let do_others_finish = work.since_success_s() <= work.wait_limit_s && !facts.harms().has(Harm::Stopped);
+    let explains_late_jobs = do_others_finish && is_one_type_late(facts);
     super::as_cause_if(explains_late_jobs, judged.about(set))
 }
 

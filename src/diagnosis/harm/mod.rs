@@ -18,7 +18,6 @@ mod weight;
 pub(crate) use excuse::Excuse;
 pub(crate) use weight::Weight;
 
-use self::excuse::Excuses;
 use crate::diagnosis::records::record::{Records, Wait, WorkRecord};
 use crate::model::constants::{BROKEN_SHARE, STOPPED_AFTER_S, VERY_LATE};
 
@@ -53,10 +52,9 @@ pub(crate) struct Ruling {
 
 impl Harms {
     pub(crate) fn of(records: &Records) -> Self {
-        let excuses = Excuses::new(records);
         Self {
-            table: Ruling::on(&records.table, &excuses),
-            named_queues: records.named_queues.iter().map(|record| Ruling::on(record, &excuses)).collect(),
+            table: Ruling::on(&records.table, records),
+            named_queues: records.named_queues.iter().map(|record| Ruling::on(record, records)).collect(),
             is_broken: records.all().any(|record| record.keeps_failing(BROKEN_SHARE)),
         }
     }
@@ -76,14 +74,15 @@ impl Harms {
 }
 
 impl Ruling {
-    fn on(record: &WorkRecord, excuses: &Excuses<'_>) -> Self {
+    fn on(record: &WorkRecord, records: &Records) -> Self {
         let mut ruling = Self::default();
         let mut is_any_left_out = false;
         for wait in &record.waits {
-            if let Some(excuse) = excuses.of(wait) {
+            let queue = records.queue_of(wait);
+            if let Some(excuse) = excuse::find(wait, queue) {
                 is_any_left_out = true;
                 ruling.excuse = ruling.excuse.or(wait.is_late().then_some(excuse));
-            } else if excuses.is_in_doubt(wait) {
+            } else if excuse::is_in_doubt(wait, queue) {
                 is_any_left_out = true;
                 if is_beyond_grace(wait.seconds, wait.limit_s) {
                     ruling.doubt = Some("a long job runs, and the types of the waiting jobs weren't read");
@@ -98,6 +97,9 @@ impl Ruling {
             if is_any_left_out { record.owed_beside_waits_s } else { record.owed_for_s.unwrap_or(0.0) };
         let limit_s = ruling.latest.as_ref().map_or(record.wait_limit_s, |wait| wait.limit_s);
         ruling.note_debt(record, owed_s, limit_s);
+        for debt in &record.unnamed_debts {
+            ruling.note_debt(record, debt.seconds, debt.limit_s);
+        }
         if record.has_leftovers {
             ruling.excuse.get_or_insert(Excuse::Leftovers);
         }

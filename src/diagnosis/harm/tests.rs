@@ -1,4 +1,5 @@
 use super::*;
+use crate::diagnosis::records::record::Debt;
 
 impl WorkRecord {
     fn has(self, harm: Harm) -> bool {
@@ -112,12 +113,26 @@ fn an_excuse_covers_only_its_own_named_queue() {
 }
 
 #[test]
-fn up_to_ten_overtaken_jobs_are_leftovers_behind_a_flood_too() {
-    for (jobs, is_overtaken, pages) in [(10, true, false), (11, true, true), (10, false, true)] {
-        let flood = WorkRecord { worked_off_in_s: Some(600.0), ..busy(&[mail(900.0)]) };
-        let harms = side_by_side([flood, with(&[Wait { jobs, is_overtaken, ..mail(700.0) }])]);
-        assert_eq!(harms.has(Harm::Stopped), pages, "{jobs} {is_overtaken}");
-    }
+fn leftovers_excuse_no_other_job_of_their_queue() {
+    let leftovers = Wait { is_leftover: true, ..mail(700.0) };
+    assert!(!with(&[leftovers.clone()]).has(Harm::Stopped));
+    assert!(with(&[leftovers, mail(400.0)]).has(Harm::Stopped));
+}
+
+#[test]
+fn long_jobs_may_stand_in_line_for_an_hour() {
+    let behind = |seconds| WorkRecord { long_run_s: 420.0, ..behind_an_hour_long_run(&[report(seconds)]) };
+    assert!(!behind(3_500.0).has(Harm::VeryLate));
+    assert!(behind(3_700.0).has(Harm::VeryLate));
+}
+
+#[test]
+fn overdue_jobs_keep_their_limit_beside_a_type_that_may_wait_for_an_hour() {
+    let unnamed_debts = vec![Debt { seconds: 400.0, limit_s: 60.0 }];
+    assert!(
+        WorkRecord { unnamed_debts, ..with(&[Wait { limit_s: 3_600.0, ..mail(900.0) }]) }
+            .has(Harm::Stopped)
+    );
 }
 
 #[test]

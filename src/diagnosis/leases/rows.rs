@@ -136,9 +136,8 @@ pub(in crate::diagnosis) fn standstill(facts: Facts<'_>, row: Summary) -> Vec<Su
     let mut leases = leases_of_blamed_type(facts, &row);
     let standing_queue = match facts.records().table.waits.first() {
         Some(wait) => facts.records().queue_of(wait).named_queue.clone(),
-        None => None,
+        None => queue_with_most(&leases, served),
     };
-    let standing_queue = standing_queue.or_else(|| queue_with_most(&leases, served));
     // A job of another named queue has a part only if it's stuck itself.
     let mut judge = LeaseJudge::new(facts);
     leases.retain(|lease| match judge.standing(lease) {

@@ -1,7 +1,6 @@
 //! The part of a record that's about failures. A share is unknown unless the successes of the same time are known.
 
 use super::record::WorkRecord;
-use super::waits::resumed_s;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::failures::read_ago_s;
 use crate::model::constants::LAST_JOBS;
@@ -11,7 +10,7 @@ use crate::model::{FailedJobs, JobShare};
 pub(super) fn with_failures(facts: Facts<'_>, name: &str, failed: Option<&FailedJobs>) -> WorkRecord {
     let mut record = WorkRecord {
         is_paused: facts.pauses().iter().any(|pause| pause.covers(name)),
-        resumed_s: resumed_s(facts, name),
+        resumed_s: facts.sample.resumed_s(name),
         ..WorkRecord::default()
     };
     let has_failures = |of: &&FailedJobs| {

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 
 use super::failures::with_failures;
 use super::long_runs::{self, LongRun};
-use super::record::{Owed, Records, Wait, WorkRecord};
+use super::record::{Debt, Owed, Records, Wait, WorkRecord};
 use super::stuck::{Running, late_restart_s, owe_for_leases};
 use super::waits::{self, Waiting, Waits};
 use crate::diagnosis::leases::standing::LeaseJudge;
@@ -15,7 +15,7 @@ use crate::diagnosis::state::jobs::deaths::{death_share, failed_runs_in_a_row, s
 use crate::model::constants::{
     FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, TYPES_ARE_OLD_S,
 };
-use crate::model::{Deaths, Lease, Proof, QueuePace, Served};
+use crate::model::{Deaths, Lease, Pace, Proof, QueuePace, Served};
 
 pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
     let why_unread = why_queues_are_unread(facts);
@@ -59,7 +59,7 @@ pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
             leases.iter().filter(|lease| !lease.has_lapsed(facts.sample.taken_at)).count() as u64;
         match queue.pace {
             Some(pace) => {
-                add_own_pace(facts, &mut record, pace, &waits, leases, &mut judge);
+                add_own_pace(facts, &mut record, pace, leases, &mut judge);
                 record.worked_off_in_s = worked_off_in_s(facts, queue, pace, &table);
             }
             None => add_pace_of_table(&mut record, &table),
@@ -122,7 +122,7 @@ fn of_table<'a>(
 ) -> WorkRecord {
     let activity = &facts.sample.activity;
     let pace = activity.pace.as_ref();
-    let last_work = pace.and_then(|pace| pace.only_restarts_since.or(pace.last_progress));
+    let last_work = pace.and_then(Pace::last_work);
     let known_since = pace.and_then(|pace| pace.known_since);
     let mut record = WorkRecord {
         has_leftovers: !facts.leftover_jobs().is_empty(),
@@ -139,15 +139,20 @@ fn of_table<'a>(
     add_long_runs(&mut record, long_runs.iter());
     let leases = Vec::from_iter(facts.leases());
     let late_since = pace.and_then(|pace| pace.late_since).filter(|_| !facts.has_type_limits());
-    owe_for_late_jobs(facts, &mut record, late_since, waits, &leases);
-    // Even a few overdue jobs are owed. Their types aren't known, so they may have the longest limit.
-    let overdue_s = activity.overdue.current().map(|overdue| overdue.longest_s);
-    record.owe(Owed::OverdueJob, overdue_s.filter(|seconds| *seconds > facts.longest_wait_limit()));
-    if let Some(unserved) = activity.unserved
-        && unserved.due_for_s > facts.longest_wait_limit()
-    {
-        record.owe(Owed::CancelledJobs, Some(unserved.due_for_s));
-    }
+    owe_for_late_jobs(facts, &mut record, late_since, &leases);
+    let mut owe_unnamed = |source: Owed, seconds: Option<f64>, limit_s: f64| {
+        if let Some(seconds) = seconds.filter(|seconds| *seconds > limit_s) {
+            record.owe(source, Some(seconds));
+            record.unnamed_debts.push(Debt { seconds, limit_s });
+        }
+    };
+    // Even a few overdue jobs are owed.
+    owe_unnamed(
+        Owed::OverdueJob,
+        activity.overdue.current().map(|it| it.longest_s),
+        facts.wait_limit(None),
+    );
+    owe_unnamed(Owed::CancelledJobs, activity.unserved.map(|it| it.due_for_s), facts.longest_wait_limit());
     // Where successes leave no trace, only the ids can rule out that quick jobs come and go beside the stuck ones. One missing
     // id may be an insert that isn't committed yet.
     let may_hide_work =
@@ -208,10 +213,9 @@ fn owe_for_late_jobs(
     facts: Facts<'_>,
     record: &mut WorkRecord,
     late_since: Option<DateTime<Utc>>,
-    waits: &Waits,
     leases: &[&Lease],
 ) {
-    if !record.waits.iter().any(|wait| wait.is_late() && !wait.is_overdue) || waits.is_any_resumed {
+    if !record.waits.iter().any(|wait| wait.is_late() && !wait.is_overdue) {
         return;
     }
     record.owe(Owed::LateJobs, late_since.map(|at| facts.ago_s(at)));
@@ -228,16 +232,16 @@ fn add_own_pace<'a>(
     facts: Facts<'a>,
     record: &mut WorkRecord,
     pace: &QueuePace,
-    waits: &Waits,
     leases: &[&'a Lease],
     judge: &mut LeaseJudge<'a>,
 ) {
     record.last_success_s = Some(facts.ago_s(pace.last_work).max(0.0));
     record.proof = Some(pace.proof);
-    owe_for_late_jobs(facts, record, pace.late_since, waits, leases);
+    owe_for_late_jobs(facts, record, pace.late_since, leases);
     if pace.is_recorded {
         owe_for_leases(facts, record, Running { leases, last_work: Some(pace.last_work) }, judge);
     }
+    record.may_show_work = !pace.is_recorded || record.without_success_s() < JUST_NOW_S;
     if pace.proof == Proof::NotRuledOut && record.since_success_s() <= STOPPED_AFTER_S {
         record.why_work_may_go_on = Some("it's too early to tell whether each named queue gets work done");
     }
@@ -249,6 +253,7 @@ fn add_pace_of_table(record: &mut WorkRecord, table: &WorkRecord) {
     record.proof = table.proof;
     record.why_work_may_go_on = table.why_work_may_go_on;
     record.worked_off_in_s = table.worked_off_in_s;
+    record.may_show_work = table.may_show_work;
 }
 
 /// The table's forecast counts, too, if the queue's own pace is unknown, or if no other queue has a backlog.

@@ -42,8 +42,8 @@ pub(crate) struct Wait {
     pub limit_s: f64,
     /// Whether such a job takes many minutes itself, usually or by `longest_run`. `None` if its type wasn't read.
     pub is_long: Option<bool>,
-    /// Whether newer jobs may have passed these, while older ones keep them from the front of the table's line.
-    pub is_overtaken: bool,
+    /// Whether these are leftovers that older jobs of another queue keep from the front of the table's line.
+    pub is_leftover: bool,
     /// Whether these are scheduled jobs that nobody has made ready.
     pub is_overdue: bool,
 }
@@ -57,6 +57,12 @@ impl Wait {
     pub(crate) fn is_late(&self) -> bool {
         self.seconds > self.limit_s
     }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Debt {
+    pub seconds: f64,
+    pub limit_s: f64,
 }
 
 text_enum! {
@@ -110,6 +116,9 @@ pub(crate) struct WorkRecord {
     /// The same without the jobs in `waits`.
     #[serde(skip)]
     pub owed_beside_waits_s: f64,
+    /// Work that's owed for jobs whose type and named queue aren't read. Only the table has any.
+    #[serde(skip)]
+    pub unnamed_debts: Vec<Debt>,
     /// For the table and a named queue, other proof of work stands in where successes can't be read.
     #[serde(rename = "last_success_seconds")]
     pub last_success_s: Option<f64>,

@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 
 use super::record::{Owed, WorkRecord};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FEW_FAILED, FRESH_ATTEMPTS, MANY_STUCK, STOPPED_AFTER_S};
 use crate::model::{Lease, Repeater, Rescuer};
@@ -84,9 +85,13 @@ pub(in crate::diagnosis) fn late_restart_s<'a>(
     facts: Facts<'_>,
     leases: impl IntoIterator<Item = &'a Lease>,
 ) -> Option<f64> {
+    let now = facts.sample.taken_at;
     let mut longest_s: Option<f64> = None;
     for lease in leases {
         let (Some(due), Some(since)) = (lease.run.due, lease.since) else { continue };
+        let resumed =
+            facts.sample.resumed_s(&lease.job_type).and_then(|seconds| Since::before(now, seconds));
+        let due = resumed.map_or(due, |resumed| resumed.at.max(due));
         let is_restarted = lease.attempts.is_some_and(|attempts| attempts > FRESH_ATTEMPTS);
         let was_late = (since - due).as_seconds_f64() > facts.wait_limit(Some(&lease.job_type));
         // An older run shows no loop.

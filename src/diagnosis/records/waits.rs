@@ -7,12 +7,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use chrono::TimeDelta;
+
 use super::long_runs::is_long;
 use super::record::Wait;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::leftovers::are_jobs_held_back;
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS, SAME_AGE_S, STOPPED_AFTER_S, WAITS_S};
-use crate::model::{QueuePace, TypeCount};
+use crate::model::{Pace, QueuePace, TypeCount};
 
 /// The types that wait in one named queue, or in a table that is one queue.
 #[derive(Default)]
@@ -29,8 +31,6 @@ pub(super) struct Waits {
     pub all: Vec<Wait>,
     /// The places of the named queues that have a leftover.
     pub with_leftovers: Vec<Option<usize>>,
-    /// Whether a job has waited for less than its row says, because it was paused.
-    pub is_any_resumed: bool,
 }
 
 /// A type whose oldest row says nothing about its wait.
@@ -52,8 +52,8 @@ pub(super) fn find(facts: Facts<'_>, queues: &BTreeMap<&str, Waiting<'_>>) -> Wa
     let mut all_hidden = Vec::new();
     for queue in queues.values() {
         let own_first_s = queue.pace.and_then(|pace| pace.waits_since).map(|at| facts.ago_s(at));
-        let has_stood = has_leftovers && has_stood_since_first_job(facts, queue);
-        let longest_s = if has_stood { f64::INFINITY } else { own_first_s.unwrap_or(first_s).min(first_s) };
+        let longest_s = own_first_s.unwrap_or(first_s).min(first_s);
+        let first_of_queue = waits.all.len();
         let mut hidden = Vec::new();
         for of in &queue.types {
             let Some(waited_s) = of.edge else { continue };
@@ -73,8 +73,12 @@ pub(super) fn find(facts: Facts<'_>, queues: &BTreeMap<&str, Waiting<'_>>) -> Wa
             Some((seconds, it)) => waits.add(facts, it.of, queue, seconds.min(first_s)),
             None => all_hidden.extend(hidden),
         }
+        mark_leftovers(facts, queue, &mut waits.all[first_of_queue..]);
     }
     if !is_first_found && first_s > 0.0 {
+        if let Some(name) = facts.sample.activity.line.as_ref().and_then(|line| line.others_in.as_ref()) {
+            all_hidden.retain(|it| it.of.served_as(facts.sample.ways.workers_serve).unwrap_or("") == name);
+        }
         match largest(&all_hidden) {
             Some(it) => waits.add(facts, it.of, it.queue, first_s),
             None => waits.add_unread(facts, first_s),
@@ -89,22 +93,33 @@ fn largest<'a>(hidden: &[Hidden<'a>]) -> Option<Hidden<'a>> {
     hidden.iter().copied().min_by_key(|it| Reverse(it.of.jobs))
 }
 
-/// The first few jobs of a queue that has stopped are overtaken by those of other queues, one by one. They're no leftovers once
-/// many wait.
-fn has_stood_since_first_job(facts: Facts<'_>, queue: &Waiting<'_>) -> bool {
-    let Some(pace) = queue.pace else { return false };
-    let jobs: u64 = queue.types.iter().map(|of| of.jobs).sum();
-    let oldest_s = queue.types.iter().filter_map(|of| of.edge).fold(0.0, f64::max);
-    let idle_s = facts.ago_s(pace.last_work);
-    jobs > MOST_LEFTOVERS as u64
-        && idle_s > STOPPED_AFTER_S.max(oldest_s - STOPPED_AFTER_S)
-        && oldest_s < FORGOTTEN_AFTER.as_seconds_f64()
+/// The table's line shows only its first jobs. Behind those of another queue, leftovers are known by their type.
+fn mark_leftovers(facts: Facts<'_>, queue: &Waiting<'_>, waits: &mut [Wait]) {
+    let Some(pace) = queue.pace.filter(|_| !are_jobs_held_back(facts)) else { return };
+    let last_work = facts.sample.activity.pace.as_ref().and_then(Pace::last_work);
+    let may_be_passed_unseen = pace.is_overtaken
+        && !pace.is_recorded
+        && last_work.is_some_and(|at| facts.ago_s(at) <= STOPPED_AFTER_S);
+    // The line has judged its first job, unless a pause kept it from being read.
+    let is_out_of_sight =
+        |wait: &Wait| wait.seconds + WAITS_S < facts.oldest() || !facts.pauses().is_empty();
+    let is_left_behind = |wait: &Wait| {
+        let waited = TimeDelta::milliseconds((wait.seconds * 1e3) as i64);
+        wait.is_late()
+            && (may_be_passed_unseen && is_out_of_sight(wait)
+                || waited > FORGOTTEN_AFTER
+                || pace.has_passed(facts.sample.taken_at - waited))
+    };
+    let jobs: u64 = waits.iter().filter(|wait| is_left_behind(wait)).map(|wait| wait.jobs).sum();
+    for wait in waits {
+        wait.is_leftover = jobs <= MOST_LEFTOVERS as u64 && is_left_behind(wait);
+    }
 }
 
 impl Waits {
     fn add(&mut self, facts: Facts<'_>, of: &TypeCount, queue: &Waiting<'_>, seconds: f64) {
         let limit_s = facts.wait_limit(Some(&of.job_type));
-        let seconds = self.since_resume_s(facts, &of.job_type, seconds);
+        let seconds = since_resume_s(facts, &of.job_type, seconds);
         self.all.push(Wait {
             job_type: Some(of.job_type.clone()),
             queue: queue.place,
@@ -113,8 +128,7 @@ impl Waits {
             limit_s,
             // Looking up the past of thousands of types would be costly, and it matters only behind a long run.
             is_long: Some(seconds > limit_s.min(STOPPED_AFTER_S) && is_long(facts, &of.job_type)),
-            is_overtaken: queue.pace.is_some_and(|pace| pace.is_overtaken) && !are_jobs_held_back(facts),
-            is_overdue: false,
+            ..Wait::default()
         });
     }
 
@@ -123,7 +137,7 @@ impl Waits {
         let ways = &facts.sample.ways;
         let has_one_limit = ways.workers_serve.is_table() && !facts.has_type_limits();
         let is_known = has_one_limit && (ways.unrecorded.types || facts.run_limit("").is_some());
-        let seconds = self.since_resume_s(facts, "", seconds);
+        let seconds = since_resume_s(facts, "", seconds);
         self.all.push(Wait {
             jobs: facts.awaited_ready().unwrap_or(0),
             seconds,
@@ -132,27 +146,19 @@ impl Waits {
             ..Wait::default()
         });
     }
-
-    fn since_resume_s(&mut self, facts: Facts<'_>, job_type: &str, seconds: f64) -> f64 {
-        let resumed_s = resumed_s(facts, job_type).unwrap_or(f64::INFINITY);
-        self.is_any_resumed |= resumed_s < seconds;
-        seconds.min(resumed_s)
-    }
 }
 
-/// Seconds since a pause of this type or named queue has ended.
-pub(super) fn resumed_s(facts: Facts<'_>, name: &str) -> Option<f64> {
-    let resumed = facts.sample.activity.resumed.iter().find(|resumed| resumed.pause.covers(name))?;
-    Some(facts.ago_s(resumed.at).max(0.0))
+fn since_resume_s(facts: Facts<'_>, job_type: &str, seconds: f64) -> f64 {
+    seconds.min(facts.sample.resumed_s(job_type).unwrap_or(seconds))
 }
 
-/// The scheduled jobs that are past their time, unless they may be leftovers. Their types may have the longest limit.
+/// The scheduled jobs that are past their time, unless they may be leftovers. Their types aren't read, so they get the table's limit.
 fn overdue(facts: Facts<'_>) -> Option<Wait> {
     let overdue = facts.sample.activity.overdue.current()?;
     let wait = Wait {
         jobs: overdue.jobs,
         seconds: overdue.longest_s,
-        limit_s: facts.longest_wait_limit(),
+        limit_s: facts.wait_limit(None),
         is_overdue: true,
         ..Wait::default()
     };

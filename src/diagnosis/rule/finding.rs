@@ -351,7 +351,7 @@ impl Finding {
     pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
             // The rows prove how long it has lasted.
-            _ if self.is_harm() && !facts.records().table.may_show_work => 0.0,
+            _ if self.is_harm() && is_stop_on_record(facts) => 0.0,
             Lasts::Fact => facts.limits.broken_for_s,
             Lasts::ConfirmedFact => facts.limits.broken_for_s - CONFIRMED_FOR_S,
             Lasts::Value => 0.0,
@@ -365,6 +365,14 @@ impl Finding {
             _ => facts.limits.resolve_after_s,
         }
     }
+}
+
+/// Whether watching can't refute a harm. A busy queue beside the harmed one doesn't change that.
+fn is_stop_on_record(facts: Facts<'_>) -> bool {
+    let (records, harms) = (facts.records(), facts.harms());
+    let mut queues = records.named_queues.iter().zip(&harms.named_queues);
+    !records.table.may_show_work
+        || queues.any(|(record, ruling)| ruling.stopped_s.is_some() && !record.may_show_work)
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

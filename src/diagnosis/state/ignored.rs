@@ -54,6 +54,10 @@ fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) 
         return;
     }
     ready.types.retain(|of| counts(&of.job_type));
+    if let Some(pace) = &mut sample.activity.pace {
+        // The ignored jobs may be the ones that have been late for so long.
+        pace.late_since = None;
+    }
     let is_sampled = ready.is_sampled();
     let others: u64 = ready.types.iter().map(|of| of.jobs).sum();
     let oldest_s = ready.types.iter().filter_map(|of| of.edge).max_by(f64::total_cmp);

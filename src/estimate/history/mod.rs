@@ -35,9 +35,12 @@ mod unbroken_ids;
 
 use std::collections::HashMap;
 
+use chrono::{DateTime, Utc};
+
 pub(crate) use hour::last_hour;
 pub(super) use sums::Sums;
 
+use crate::estimate::times::from_epoch_s;
 use crate::model::Attempts;
 use crate::model::constants::{OVERTAKING_IDS, STOPPED_AFTER_S};
 use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, Outcome};
@@ -205,15 +208,15 @@ impl History {
         newest.max_by(f64::total_cmp).filter(|at| is_proof && *at <= self.ends.now).map(|at| self.ago_s(at))
     }
 
-    /// Several jobs have ended that became due within this many seconds.
-    fn served_within_s(&self) -> Option<f64> {
-        let newest = self.ends.types.iter().flat_map(|of| of.logged.iter().take(OF_EACH_TYPE));
-        let mut dues: Vec<f64> = newest.filter_map(|end| Some(end.due?.min(time(end)))).collect();
-        dues.sort_by(|a, b| b.total_cmp(a));
+    /// Several jobs of these types have ended that became due after this time.
+    fn served_after<'a>(&self, types: impl Iterator<Item = &'a EndsOfType>) -> Option<DateTime<Utc>> {
         if self.has_future_ends {
             return None;
         }
-        dues.get(OVERTAKING_IDS as usize - 1).map(|at| self.ago_s(*at))
+        let newest = types.flat_map(|of| of.logged.iter().take(OF_EACH_TYPE));
+        let mut dues: Vec<f64> = newest.filter_map(|end| Some(end.due?.min(time(end)))).collect();
+        dues.sort_by(|a, b| b.total_cmp(a));
+        from_epoch_s(*dues.get(OVERTAKING_IDS as usize - 1)?)
     }
 
     /// An application deletes all its successes or none. So while it keeps them, a gap in its newest rows was never a job.

@@ -6,7 +6,7 @@ use super::surge::weigh_surges;
 use super::{History, NEWEST, time};
 use crate::estimate::account::{RecordedRate, Vanished};
 use crate::estimate::times::seconds_before;
-use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
+use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Served, Trouble};
 use crate::queue::{End, Ends, EndsOfType, timings};
 
 #[derive(Default)]
@@ -59,8 +59,7 @@ impl Sums {
                 self.done = Reading::exact(timings(&history.ends.types, history.ends.record, NEWEST), at);
                 self.succeeded_after =
                     history.worked_within_s().and_then(|seconds| seconds_before(at, seconds));
-                self.served_after =
-                    history.served_within_s().and_then(|seconds| seconds_before(at, seconds));
+                self.served_after = history.served_after(history.ends.types.iter());
                 self.history = Some(history);
             }
             Ok(None) => *self = Self { done: Reading::exact(ByType::default(), at), ..Self::default() },
@@ -90,6 +89,23 @@ impl Sums {
 
     pub(in crate::estimate) fn types(&self) -> &[EndsOfType] {
         self.history.as_ref().map_or(&[], |history| &history.ends.types)
+    }
+
+    /// Like `served_after`, for some of the types.
+    pub(in crate::estimate) fn served_after_among<'a>(
+        &self,
+        types: impl Iterator<Item = &'a EndsOfType>,
+    ) -> Option<DateTime<Utc>> {
+        self.history.as_ref()?.served_after(types)
+    }
+
+    /// The same for a named queue.
+    pub(in crate::estimate) fn served_after_in(&self, served: Served, name: &str) -> Option<DateTime<Utc>> {
+        if served.is_table() {
+            return self.served_after;
+        }
+        let is_own = |of: &&EndsOfType| served.name(&of.job_type, of.named_queue.as_deref()) == Some(name);
+        self.served_after_among(self.types().iter().filter(|of| !of.is_of_other_types()).filter(is_own))
     }
 
     /// The jobs that have succeeded within this time of the last read.

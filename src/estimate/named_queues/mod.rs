@@ -9,6 +9,7 @@
 //! Example: a table deletes its successes, and pgwake opens at 12:00. The oldest job of `mail` stays, while the jobs of `reports`
 //! come and go. At 12:05, the last work of `reports` is now, and that of `mail` was at 12:00, by `NotRuledOut`.
 
+mod others;
 mod record;
 mod watched;
 
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use self::others::WorkOfOthers;
 use self::record::{QueueEnds, Record};
 use self::watched::{Look, Rows, Watched};
 use super::history::Sums;
@@ -24,7 +26,7 @@ use super::proof::LastWork;
 use super::shrinking::{Backlog, rate_of_runs, recorded_rate};
 use super::times::{seconds_before, seconds_between};
 use crate::config::Thresholds;
-use crate::model::constants::{SAME_AGE_S, TYPES_ARE_OLD_S, WAITS_S};
+use crate::model::constants::{SAME_AGE_S, STOPPED_AFTER_S, TYPES_ARE_OLD_S};
 use crate::model::{ByType, JobState, Proof, QueuePace, Sample};
 use crate::queue::Inflow;
 
@@ -52,6 +54,7 @@ pub(super) struct NamedQueues {
     last_name: Option<String>,
     /// When a name last differed from the one before.
     had_several_at: Option<DateTime<Utc>>,
+    others: WorkOfOthers,
 }
 
 impl NamedQueues {
@@ -66,9 +69,16 @@ impl NamedQueues {
         let rows = rows_by_queue(sample, ready, read_at, context.limits);
         let record = Record::of(sample, context.ends);
         self.note_names(rows.keys().copied().chain(record.names()), sample.taken_at);
-        self.watched.retain(|name, _| rows.contains_key(name.as_str()));
         let before = self.read_at.replace(read_at);
-        let mut paces = Vec::new();
+        for (name, at) in record.last_successes() {
+            self.others.note(name, at);
+        }
+        for (name, _) in self.watched.extract_if(.., |name, _| !rows.contains_key(name.as_str())) {
+            // Its last jobs have left.
+            if !ready.is_sampled() && !ready.more {
+                self.others.note(&name, read_at);
+            }
+        }
         for (name, rows) in &rows {
             let ends = record.of_queue(name);
             let look = Look {
@@ -87,9 +97,16 @@ impl NamedQueues {
                 watched.compare(rows, look);
                 follow_backlog(watched, name, rows, look, &record, context);
             }
-            if rows.is_worth_judging(sample.taken_at) {
-                paces.push(describe(name, watched, rows, sample, &record, context));
+            if let Some(sign) = watched.last_sign {
+                self.others.note(name, sign.at);
             }
+        }
+        let mut paces = Vec::new();
+        for (name, rows) in rows.iter().filter(|(_, rows)| rows.is_worth_judging(sample.taken_at)) {
+            let Some(watched) = self.watched.get_mut(*name) else { continue };
+            let served_after = record.of_queue(name).and_then(|ends| ends.served_after(context.ends));
+            watched.served_after = watched.served_after.max(served_after);
+            paces.push(describe(name, watched, rows, sample, &record, self.others.beside(name)));
         }
         let has_several = self.had_several_at.is_some_and(|at| sample.taken_at - at < NAMES_ARE_KEPT);
         if has_several { paces } else { Vec::new() }
@@ -131,7 +148,9 @@ fn rows_by_queue<'a>(
         rows.first_due = rows.first_due.into_iter().chain(due).min();
         let limit_s =
             ways.limit(Some(&of.job_type), |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
-        if waited_s > limit_s {
+        let resumed_s = sample.resumed_s(&of.job_type).unwrap_or(f64::INFINITY);
+        if waited_s.min(resumed_s) > limit_s {
+            let due = seconds_before(read_at, waited_s.min(resumed_s));
             let is_hidden = sample.activity.line.is_some() && waited_s > in_turn_s;
             let first = if is_hidden { &mut rows.first_hidden_due } else { &mut rows.first_late_due };
             *first = first.iter().copied().chain(due).min();
@@ -186,7 +205,7 @@ fn describe(
     rows: &Rows<'_>,
     sample: &Sample,
     record: &Record<'_>,
-    context: Context<'_>,
+    others_worked_at: Option<DateTime<Utc>>,
 ) -> QueuePace {
     let ends = record.of_queue(name);
     let unknown_until = record.covers_since.map_or(watched.since, |since| since.min(watched.since));
@@ -196,8 +215,8 @@ fn describe(
             last = work;
         }
     }
-    let is_passed =
-        |due: DateTime<Utc>| context.ends.served_after.is_some_and(|at| seconds_between(due, at) > WAITS_S);
+    let would_show_own_work = record.covers_since.is_some_and(|since| Some(since) <= rows.first_due)
+        || seconds_between(last.at, sample.taken_at) > STOPPED_AFTER_S;
     QueuePace {
         name: name.to_owned(),
         last_work: last.at.min(sample.taken_at),
@@ -205,7 +224,8 @@ fn describe(
         is_recorded: record.covers_since.is_some(),
         late_since: watched.late_since,
         waits_since: watched.waits_since(rows),
-        is_overtaken: record.attempts.is_none() || rows.first_due.is_some_and(is_passed),
+        served_after: watched.served_after,
+        is_overtaken: !(would_show_own_work && others_worked_at > rows.first_due),
         shrinks_by: watched.shrinks_by,
         is_pace_known: watched.is_pace_known,
         rates: watched.shrinking.rates(),

@@ -7,6 +7,7 @@ use chrono::{DateTime, Utc};
 use crate::estimate::history::Sums;
 use crate::estimate::proof::{LastWork, whole_record};
 use crate::estimate::times::{from_epoch_s, latest, seconds_before};
+use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{Attempts, Proof, Sample};
 use crate::queue::EndsOfType;
 
@@ -23,10 +24,20 @@ pub(super) struct Record<'a> {
 pub(super) struct QueueEnds<'a> {
     pub types: Vec<&'a EndsOfType>,
     last_success: Option<DateTime<Utc>>,
+    /// When its newest finished job was added, as far back as the table goes.
+    last_added: Option<DateTime<Utc>>,
     is_dated: bool,
 }
 
 impl QueueEnds<'_> {
+    /// Newer jobs of this queue have passed those that were due before this time. The newest ends may all be those of a busier
+    /// queue. A single job then counts, if it came well after the others.
+    pub(super) fn served_after(&self, ends: &Sums) -> Option<DateTime<Utc>> {
+        let by_past = self.last_added.filter(|_| ends.served_after.is_some());
+        let by_past = by_past.and_then(|at| seconds_before(at, STOPPED_AFTER_S));
+        latest([ends.served_after_among(self.types.iter().copied()), by_past])
+    }
+
     pub(super) fn last_work(&self) -> Option<LastWork> {
         let proof = if self.is_dated { Proof::RecordedSuccess } else { Proof::UndatedSuccess };
         Some(LastWork { at: self.last_success?, proof })
@@ -52,12 +63,9 @@ impl<'a> Record<'a> {
         }
         if let Some(past) = activity.past.value() {
             for of in &past.types {
-                record.add(
-                    sample,
-                    &of.job_type,
-                    of.named_queue.as_deref(),
-                    of.last_success.or(of.succeeded_after),
-                );
+                let last_success = of.last_success.or(of.succeeded_after);
+                let queue = record.add(sample, &of.job_type, of.named_queue.as_deref(), last_success);
+                queue.last_added = queue.last_added.max(of.last_added);
             }
             if let Some((attempts, at)) = attempts.zip(activity.attempts.at()).filter(|_| past.is_cut) {
                 unlisted_until =
@@ -86,6 +94,11 @@ impl<'a> Record<'a> {
 
     pub(super) fn names(&self) -> impl Iterator<Item = &'a str> {
         self.queues.keys().copied()
+    }
+
+    /// Each named queue that has a success on record, with the time of its last.
+    pub(super) fn last_successes(&self) -> impl Iterator<Item = (&'a str, DateTime<Utc>)> {
+        self.queues.iter().filter_map(|(name, ends)| Some((*name, ends.last_success?)))
     }
 
     pub(super) fn of_queue(&self, name: &str) -> Option<&QueueEnds<'a>> {

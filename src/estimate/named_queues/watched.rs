@@ -61,6 +61,8 @@ pub(super) struct Watched {
     pub since: DateTime<Utc>,
     pub last_sign: Option<LastWork>,
     pub late_since: Option<DateTime<Utc>>,
+    /// Newer jobs have passed those that were due before this time. It stays when their rows are pruned.
+    pub served_after: Option<DateTime<Utc>>,
     /// Whether one of its first jobs has started or left since the read before.
     pub has_front_moved: bool,
     pub shrinking: Shrinking,
@@ -103,7 +105,16 @@ impl Watched {
         };
         let has_advanced = moved_s > tolerance_s;
         let has_come_back = moved_s < -tolerance_s;
-        let started = rows.leases.iter().filter(|lease| !self.has_run(lease)).count() as u64;
+        let new_runs = Vec::from_iter(rows.leases.iter().filter(|lease| !self.has_run(lease)));
+        let started = new_runs.len() as u64;
+        if has_come_back || self.first_due.is_none() {
+            // Its oldest job wasn't waiting when the others started.
+            self.served_after = None;
+        } else {
+            let first_attempts = new_runs.iter().filter(|lease| lease.attempts <= Some(1));
+            self.served_after =
+                first_attempts.filter_map(|lease| lease.run.due).chain(self.served_after).max();
+        }
         let fewer = self.ready.saturating_sub(rows.ready);
 
         let has_run_ended = self.has_run_ended(rows) && !has_come_back && !look.has_put_back;
@@ -135,7 +146,7 @@ impl Watched {
         self.remember(rows, look);
     }
 
-    /// The jobs of other queues overtake the first of this one, which then look like leftovers. But leftovers don't advance.
+    /// Missing ids of other queues make the first jobs of this one look like leftovers. But leftovers don't advance.
     fn follow_late_jobs(&mut self, rows: &Rows<'_>, has_advanced: bool, has_any_left: bool) {
         let first_late = rows.first_late_due.or(rows.first_hidden_due.filter(|_| has_advanced));
         if first_late.is_some() {

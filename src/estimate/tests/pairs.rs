@@ -7,7 +7,7 @@ use super::shared_table::{NAMES, SharedTable};
 use super::world::{Traffic, Workers, World};
 use crate::diagnosis::{Assessment, Diagnosis, Level, Stage, find};
 use crate::model::JobAction;
-use crate::model::constants::{MISSING_IDS, MOST_LEFTOVERS};
+use crate::model::constants::MISSING_IDS;
 
 const MINUTE: i64 = 60;
 /// The table has this much of a past when pgwake starts.
@@ -20,6 +20,8 @@ const ENDS_AT: i64 = FAULT_AT + 15 * MINUTE;
 const DELAY_S: i64 = 30;
 /// Where the table doesn't record its ends, a watcher knows a queue's own pace after this time.
 const PACE_SHOWS_S: i64 = 90;
+/// In every third day, only a few jobs come to wait.
+const QUIET_GAPS_S: [u32; 3] = [60, 150, 400];
 
 #[derive(Clone, Copy, Debug)]
 enum Bystander {
@@ -84,6 +86,25 @@ impl Pager {
     }
 }
 
+/// Missing ids name no queue. A watcher has to see a job of the bystander, and then see it gone.
+#[derive(Default)]
+struct SeenWork {
+    open_ids: Vec<i64>,
+    /// The first such moment while jobs wait in the other queue.
+    since: Option<i64>,
+}
+
+impl SeenWork {
+    fn follow(&mut self, world: &World, others_waited_s: i64) {
+        let open_ids = Vec::from_iter(world.jobs.iter().map(|job| job.id));
+        if self.open_ids.iter().any(|id| !open_ids.contains(id)) && open_ids.len() <= self.open_ids.len() {
+            self.since.get_or_insert(world.now);
+        }
+        self.since.take_if(|at| *at < world.now - others_waited_s);
+        self.open_ids = open_ids;
+    }
+}
+
 struct Pair {
     fault: Option<Workers>,
     bystander: Bystander,
@@ -97,7 +118,10 @@ type Outcome = Result<(), String>;
 impl Pair {
     fn draw(seed: u64) -> Self {
         use Bystander::*;
-        let day = Day::draw(seed);
+        let mut day = Day::draw(seed);
+        if seed.is_multiple_of(3) {
+            day.model.traffic.gap_s = QUIET_GAPS_S[seed as usize / 3 % QUIET_GAPS_S.len()];
+        }
         let bystander = [Busy, LongReport, Flood, FailuresOver][seed as usize % 4];
         let other = bystander.world(&day.model.world, seed);
         let alone = [day.model.world, other];
@@ -127,7 +151,7 @@ impl Pair {
         let mut alone = [Pager::open(OPENS_AT), Pager::open(OPENS_AT)];
         let mut together = vec![Pager::open(OPENS_AT)];
         let mut has_paged_alone = false;
-        let mut many_wait_since = None;
+        let mut bystander = SeenWork::default();
         for now in (OPENS_AT..=ENDS_AT).step_by(STEP_S as usize) {
             self.pass_until(now);
             if now == LATE_AT {
@@ -141,16 +165,17 @@ impl Pair {
             if mail.last_success > Some(now - 5 * MINUTE) && alone[0].watcher.pages_only_for_stop() {
                 alone[0].pages_since = None;
             }
-            let do_many_wait = self.alone[0].ready().len() > MOST_LEFTOVERS;
-            many_wait_since = if do_many_wait { many_wait_since.or(Some(now)) } else { None };
+            bystander.follow(&self.table.queues[1], self.alone[0].oldest_s());
             let rows = self.table.rows();
             for pager in &mut together {
                 let verdict = pager.look(&rows);
                 let mut wrong =
                     self.find_silence(pager, &verdict).or_else(|| self.find_greedy_key(pager, &rows));
                 if pager.opened_at == OPENS_AT {
-                    let due_at =
-                        alone[0].pages_since.zip(many_wait_since).map(|(one, other)| one.max(other));
+                    let mut due_at = alone[0].pages_since;
+                    if !self.alone[0].setting.records_ends() {
+                        due_at = due_at.zip(bystander.since).map(|(one, other)| one.max(other));
+                    }
                     wrong = wrong.or(self.compare(pager, due_at, has_paged_alone));
                 }
                 if let Some(what) = wrong {
@@ -165,7 +190,7 @@ impl Pair {
         Ok(())
     }
 
-    /// `due_at`: since when the fault has paged alone, with over ten jobs waiting.
+    /// `due_at`: since when the fault has paged alone, and a watcher could tell the queues apart.
     fn compare(&self, together: &Pager, due_at: Option<i64>, has_paged_alone: bool) -> Option<String> {
         let mail = &self.alone[0];
         if together.pages_since.is_some() {

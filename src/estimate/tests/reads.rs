@@ -192,7 +192,12 @@ impl World {
         }
         let mut jobs = Vec::new();
         for job in self.ready().into_iter().take(11) {
-            jobs.push(FirstJob { id: job.id.to_string(), due: at(job.due), attempts: Some(job.attempts) });
+            jobs.push(FirstJob {
+                id: job.id.to_string(),
+                named_queue: job.named_queue.unwrap_or_default().to_owned(),
+                due: at(job.due),
+                attempts: Some(job.attempts),
+            });
         }
         FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: Some(found) }
     }

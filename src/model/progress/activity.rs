@@ -438,18 +438,28 @@ pub struct EndedSessions {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Line {
-    /// Jobs that later ones have overtaken, if they're few or very old. The longest wait comes first.
+    /// Jobs that later ones of their named queue have overtaken, if they're few, and very old ones. The longest wait comes first.
     pub overtaken: Vec<OvertakenJob>,
     /// Whether there are more very old ones than were read.
     pub has_more: bool,
     /// How long the first of all other jobs has waited. `None`: no other is ready.
     pub others_s: Option<f64>,
+    /// The named queue of that job.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub others_in: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OvertakenJob {
     pub id: String,
     pub due: DateTime<Utc>,
+}
+
+impl Pace {
+    /// When a job last succeeded, or may have.
+    pub(crate) fn last_work(&self) -> Option<DateTime<Utc>> {
+        self.only_restarts_since.or(self.last_progress)
+    }
 }
 
 /// How work moves, by the table's times and by what pgwake has seen since it started.

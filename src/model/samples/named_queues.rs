@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::model::Proof;
+use crate::model::constants::WAITS_S;
 
 /// What one worker serves: `workers_serve` in a profile. Each such part of a table is a *named queue*.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +48,11 @@ pub struct QueuePace {
     /// If its oldest row is a leftover or was retried: since when another job is known to wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_since: Option<DateTime<Utc>>,
-    /// Whether newer jobs of any queue may have passed its oldest.
+    /// Newer jobs of this queue have passed those that were due before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub served_after: Option<DateTime<Utc>>,
+    /// Whether jobs that have left no trace may have been its own, and so have passed its oldest. That ends once another queue is
+    /// known to work, and this one's record or five idle minutes show that it doesn't.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_overtaken: bool,
     /// Jobs per second by which its backlog is worked off.
@@ -69,4 +74,10 @@ pub struct QueuePace {
 pub struct InAndOut {
     pub arrived: f64,
     pub done: f64,
+}
+
+impl QueuePace {
+    pub(crate) fn has_passed(&self, due: DateTime<Utc>) -> bool {
+        self.served_after.is_some_and(|at| (at - due).as_seconds_f64() > WAITS_S)
+    }
 }

@@ -240,6 +240,12 @@ pub struct Sample {
 }
 
 impl Sample {
+    /// Seconds since a pause of this type or named queue has ended.
+    pub(crate) fn resumed_s(&self, name: &str) -> Option<f64> {
+        let resumed = self.activity.resumed.iter().find(|resumed| resumed.pause.covers(name))?;
+        Some((self.taken_at - resumed.at).as_seconds_f64().max(0.0))
+    }
+
     pub fn empty(queue: impl Into<String>, taken_at: DateTime<Utc>) -> Self {
         Self { queue: queue.into(), taken_at, ..Self::default() }
     }

@@ -6,14 +6,16 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 
 use crate::model::JobState;
-use crate::postgres::{Error, Session, column};
+use crate::postgres::{Error, Session, clean_column, column};
 use crate::queue::Queue;
 use crate::queue::statement::parameters::{LIMIT, MARK, WANTED_IDS};
 use crate::queue::statement::required;
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct FirstJob {
     pub id: String,
+    /// Empty if the table is one queue.
+    pub named_queue: String,
     pub due: DateTime<Utc>,
     pub attempts: Option<i64>,
 }
@@ -52,7 +54,8 @@ impl Queue {
             let due_ms = column::<f64>(&row, "due")? * 1e3;
             let Some(id) = column(&row, "id")? else { return Ok(None) };
             let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };
-            line.jobs.push(FirstJob { id, due, attempts: column(&row, "attempts")? });
+            let named_queue = clean_column(&row, "named_queue")?.unwrap_or_default();
+            line.jobs.push(FirstJob { id, named_queue, due, attempts: column(&row, "attempts")? });
             line.has_put_off_job = column(&row, "has_put_off_job")?;
             line.took = Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default();
         }

@@ -5,7 +5,7 @@ use super::longest_wait::UNORDERED_JOBS;
 use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::FIRST_DUE_TIME;
-use crate::queue::sql::LibraryBuilder;
+use crate::queue::sql::{LibraryBuilder, NAME};
 use crate::queue::statement::parameters::{LIMIT, MARK};
 use crate::queue::statement::{Statement, fill};
 
@@ -36,6 +36,7 @@ impl LibraryBuilder<'_> {
             return None;
         }
         let now = self.l.now();
+        let named_queue = self.types.excerpt(&self.named_queue(), NAME);
         let sources = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
             let (due, order) = match is_undated {
                 true => (now.to_string(), self.l.job.id.clone()),
@@ -43,7 +44,7 @@ impl LibraryBuilder<'_> {
             };
             let since = if is_undated { due.clone() } else { self.waits_since(source) };
             let attempts = Self::whole(self.l.job.attempts.as_ref());
-            let select = format!("select {}, {since}, {attempts} from {}", self.id(), self.rows(source));
+            let select = format!("select {}, {since}, {attempts}, {named_queue} from {}", self.id(), self.rows(source));
             let mark = format!("{now} - make_interval(secs => date_part('epoch', now()) - {MARK})");
             let limit = if self.has_moving_due_times() { UNORDERED_JOBS.to_string() } else { LIMIT.to_string() };
             if is_undated || !self.may_begin_with_zero_times(source) {
@@ -53,7 +54,7 @@ impl LibraryBuilder<'_> {
             format!(
                 "({select}\n   and {due} >= greatest({mark}, {FIRST_DUE_TIME}) order by {order} limit {limit})\n  union all\n  \
                  (select * from ({select}\n   and {due} < {FIRST_DUE_TIME} order by {order} limit {UNORDERED_JOBS}) \
-                 z(id, due, attempts)\n   \
+                 z(id, due, attempts, named_queue)\n   \
                  where z.due >= {mark})"
             )
         });
