@@ -6,6 +6,8 @@ use chrono::TimeDelta;
 
 /// A queue without work for this long has stopped. A deploy or a restart takes less.
 pub(crate) const STOPPED_AFTER_S: f64 = 300.0;
+/// A locked table pages after this time. Nobody can help with a migration that's over sooner.
+pub(crate) const LOCK_PAGES_AFTER_S: f64 = 60.0;
 /// A job is very late at this many times its limit. `check` has the same factor between its two ranges.
 pub(crate) const VERY_LATE: f64 = 10.0;
 /// A backlog that's gone within this time needs nobody to get up.

@@ -13,6 +13,8 @@ pub(super) mod headline;
 pub(super) mod health;
 mod known_onsets;
 mod leader;
+#[cfg(test)]
+mod lock_tests;
 mod missed_reads;
 pub(super) mod onset;
 mod open_questions;

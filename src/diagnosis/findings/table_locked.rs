@@ -1,8 +1,9 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::offer_to_end;
+use crate::model::constants::LOCK_PAGES_AFTER_S;
 use crate::model::{TableLock, Trouble, locker_name, session_name};
 use crate::text::age;
 
@@ -10,7 +11,7 @@ finding! {
     name: "table-locked",
     title: "table locked",
     when_over: "the table is no longer locked",
-    fires_when: "another session has locked the queue's table",
+    fires_when: "the queue's table has been locked for a minute. The verdict warns at once",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,
@@ -27,6 +28,38 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    let mut judged = find_lock(facts);
+    judged.case.is_brief = judged.verdict == Verdict::Bad
+        && !facts.limits.has_own_broken_for()
+        && locked_for_s(facts).is_some_and(|seconds| seconds < LOCK_PAGES_AFTER_S);
+    judged
+}
+
+/// A transaction may be far older than its lock, so its age is the last resort.
+fn locked_for_s(facts: Facts<'_>) -> Option<f64> {
+    let streak = facts.roster().lock_streak?;
+    let watched_s = facts.ago_s(streak.from);
+    if streak.is_start_seen {
+        return Some(watched_s);
+    }
+    let locks = facts.sample.evidence.table_locks.current().map_or(&[][..], Vec::as_slice);
+    let mut waits_s =
+        Vec::from_iter(locks.iter().filter(|lock| !lock.granted).filter_map(|lock| lock.seconds));
+    for session in facts.sample.sessions.current().into_iter().flatten() {
+        let Some(wait) = session.lock.as_ref().filter(|_| !session.is_sampler_of_pgwake()) else {
+            continue;
+        };
+        let is_holder = |lock: &TableLock| {
+            lock.pid.is_some_and(|pid| wait.by.contains(&pid))
+                || lock.prepared.is_some() && lock.prepared == wait.prepared
+        };
+        waits_s.extend(wait.seconds.filter(|_| locks.iter().any(is_holder)));
+    }
+    let of_transaction_s = locks.iter().filter_map(|lock| lock.seconds).reduce(f64::max);
+    Some(waits_s.into_iter().reduce(f64::max).or(of_transaction_s)?.max(watched_s))
+}
+
+fn find_lock(facts: Facts<'_>) -> Judged {
     let ready = &facts.sample.counts.ready;
     let is_read = ready.trouble() != Some(&Trouble::Locked);
     let locks = facts.sample.evidence.table_locks.current().map_or(&[][..], Vec::as_slice);
@@ -44,7 +77,10 @@ fn judge(facts: Facts<'_>) -> Judged {
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    clues.ago(clues.facts.sample.evidence.table_locks.current()?.first()?.seconds?)
+    match clues.facts.roster().lock_streak {
+        Some(streak) if streak.is_start_seen => Some(Since::at(streak.from)),
+        _ => clues.ago(clues.facts.sample.evidence.table_locks.current()?.first()?.seconds?),
+    }
 }
 
 fn describe(facts: Facts<'_>, lock: &TableLock, locker: &str) -> String {

@@ -54,6 +54,8 @@ pub(in crate::diagnosis) struct Case {
     /// Whether work has been owed for the user's own `broken_for`.
     pub is_beyond_broken_for: bool,
     pub alert_fires: bool,
+    /// A fault of the table that may be over before anybody could help, as in a migration.
+    pub is_brief: bool,
 }
 
 text_enum! {
@@ -80,6 +82,7 @@ text_enum! {
 impl Policy {
     pub(in crate::diagnosis) fn reason(self, case: Case) -> Reason {
         match (self, case.explains) {
+            (Self::CriticalByItself, None) if case.is_brief && !case.alert_fires => Reason::NoHarmYet,
             (Self::CriticalByItself, _) => Reason::CriticalByItself,
             (Self::Harm(harm), _) | (_, Some(harm)) => match harm {
                 Harm::Stopped => Reason::Stopped,

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, Utc};
 
 use super::events::RosterEvent;
-use super::locks::LockSpan;
+use super::locks::{LockSpan, LockStreak};
 use super::sessions::{EndedSession, FirstSession};
 use super::status::{WorkerEvidence, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
@@ -24,6 +24,7 @@ pub(crate) struct Roster {
     pub all_left_at: Option<DateTime<Utc>>,
     /// The last lock on the table, which may be over.
     pub last_lock: Option<LockSpan>,
+    pub lock_streak: Option<LockStreak>,
     /// Whether any holder so far had a name, and whether any had none.
     pub has_named_holder: bool,
     pub has_unnamed_holder: bool,

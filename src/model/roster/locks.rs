@@ -7,7 +7,8 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::Sample;
+use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
+use crate::model::{Sample, Trouble};
 
 /// The graphs go back this far.
 const KEPT_FOR: TimeDelta = TimeDelta::hours(1);
@@ -40,5 +41,30 @@ impl LockSpan {
     /// Whether the lock goes on, or has been gone for at most `limit_s`.
     pub(super) fn is_within(self, limit_s: f64, now: DateTime<Utc>) -> bool {
         (now - self.until).as_seconds_f64() <= limit_s
+    }
+}
+
+/// The samples in a row in which the table was locked, by whichever session.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct LockStreak {
+    pub from: DateTime<Utc>,
+    until: DateTime<Utc>,
+    /// Whether the sample just before had no lock.
+    pub is_start_seen: bool,
+}
+
+impl LockStreak {
+    /// `before_at` is the time of the sample that `before` comes from. A gap of a moment between two holders is no break.
+    pub(super) fn next(before: Option<Self>, before_at: DateTime<Utc>, sample: &Sample) -> Option<Self> {
+        let now = sample.taken_at;
+        let known = before.filter(|streak| streak.until <= now);
+        let is_locked = sample.counts.ready.trouble() == Some(&Trouble::Locked)
+            || sample.evidence.table_locks.current().is_some_and(|locks| !locks.is_empty());
+        if !is_locked {
+            return known.filter(|streak| (now - streak.until).as_seconds_f64() <= FACT_IS_OVER_S);
+        }
+        let pause_s = (now - before_at).as_seconds_f64();
+        let is_start_seen = pause_s > 0.0 && pause_s <= sample.cost.longest_pause_s(JUST_NOW_S);
+        Some(Self { until: now, ..known.unwrap_or(Self { from: now, until: now, is_start_seen }) })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use super::leases::last_renewal;
 use super::list::Roster;
-use super::locks::LockSpan;
+use super::locks::{LockSpan, LockStreak};
 use super::status::{Death, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
 use super::{events, members, sessions};
@@ -23,6 +23,7 @@ impl Roster {
         let last_lock = LockSpan::last(self.last_lock, sample);
         let mut roster = Self {
             last_lock,
+            lock_streak: LockStreak::next(self.lock_streak, self.taken_at, sample),
             taken_at: sample.taken_at,
             workers: members::list(&self.workers, sample, last_lock),
             has_named_holder: self.has_named_holder || holders.iter().any(|it| Holder::is_name(&it.name)),

@@ -84,6 +84,12 @@ impl Session {
     pub(crate) fn is_listener_of_pgwake(&self) -> bool {
         self.application.starts_with("pgwake") && self.application.ends_with("/listen")
     }
+
+    /// Its statements give up on a lock after a moment, so their waits don't tell how old the lock is.
+    pub(crate) fn is_sampler_of_pgwake(&self) -> bool {
+        let purpose = self.application.rsplit('/').next();
+        self.application.starts_with("pgwake") && matches!(purpose, Some("stats" | "fleet" | "command"))
+    }
 }
 
 /// The name of pgwake's worker, which it appends to the application_name of its sessions.
