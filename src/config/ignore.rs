@@ -18,6 +18,13 @@ pub(crate) const OF_QUEUES: &[&str] = &[
     "workers-throttled",
 ];
 
+/// A named queue that nobody is meant to serve ignores these.
+#[rustfmt::skip]
+pub(crate) const OF_WAITING_JOBS: &[&str] = &[
+    "stopped", "very-late", "oldest-ready", "type-waits", "leftovers", "falling-behind", "nothing-starts", "nothing-finishes",
+    "no-worker",
+];
+
 /// A type that ignores one of these is no part of the queue's share of failures.
 pub(crate) const OF_FAILURES: [&str; 2] = ["failing", "broken"];
 

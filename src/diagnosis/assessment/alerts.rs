@@ -5,8 +5,10 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
+pub use super::alert_state::{Phase, State};
 use super::known_onsets::Onsets;
 use super::leader::Leader;
+use super::named_alerts::NamedAlerts;
 use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
 use crate::diagnosis::cause::answer::Cause;
@@ -15,82 +17,6 @@ use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdic
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
 use crate::model::{Sample, Trouble};
-
-/// Phase of an alert. Times are sample timestamps, from the server's clock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Phase {
-    #[default]
-    Ok,
-    /// The condition is true, but hasn't lasted long enough to fire.
-    Pending {
-        since: DateTime<Utc>,
-    },
-    Firing {
-        since: DateTime<Utc>,
-    },
-}
-
-impl Phase {
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Ok => "ok",
-            Self::Pending { .. } => "pending",
-            Self::Firing { .. } => "firing",
-        }
-    }
-
-    pub fn is_firing(self) -> bool {
-        matches!(self, Self::Firing { .. })
-    }
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct State {
-    pub phase: Phase,
-    /// How long the condition has been observed as true (while pending) or as cleared (while firing), in seconds.
-    pub seen_s: f64,
-    /// Whether the previous sample counted towards `seen_s`. Only then is the time since that sample added.
-    counted: bool,
-}
-
-impl State {
-    /// Applies a sample's verdict. `dt` is the seconds since the previous sample, or zero after a gap. Returns
-    /// `Some(true)` if the alert just fired, `Some(false)` if it just ended.
-    fn step(
-        &mut self,
-        verdict: &Verdict,
-        at: DateTime<Utc>,
-        dt: f64,
-        fires_after_s: f64,
-        ends_after_s: f64,
-    ) -> Option<bool> {
-        let counted = std::mem::replace(&mut self.counted, false);
-        // After a switchover, this server is a standby, and the old primary's problem is over.
-        let is_over = verdict.why_unjudged() == Some(Trouble::ONLY_PRIMARY);
-        let verdict = if is_over { &Verdict::Good } else { verdict };
-        if verdict.why_unjudged().is_some() {
-            return None;
-        }
-        let is_firing = self.phase.is_firing();
-        let (sought, needed) =
-            if is_firing { (Verdict::Good, ends_after_s) } else { (Verdict::Bad, fires_after_s) };
-        if *verdict != sought {
-            *self = Self { phase: if is_firing { self.phase } else { Phase::Ok }, ..Self::default() };
-            return None;
-        }
-        self.counted = true;
-        self.seen_s += if counted { dt } else { 0.0 };
-        if self.phase == Phase::Ok {
-            self.phase = Phase::Pending { since: at };
-        }
-        (self.seen_s >= needed).then(|| {
-            let phase = if is_firing { Phase::Ok } else { Phase::Firing { since: at } };
-            *self = Self { phase, ..Self::default() };
-            !is_firing
-        })
-    }
-}
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -107,6 +33,8 @@ pub struct QueueAlerts {
     questions: OpenQuestions,
     #[serde(skip)]
     pub(super) leader: Option<Leader>,
+    #[serde(skip)]
+    pub(crate) of_named_queues: NamedAlerts,
 }
 
 /// An alert that fired or ended.
@@ -158,26 +86,12 @@ impl QueueAlerts {
         self.states.resize(FINDINGS.len(), State::default());
         let mut changes = Vec::new();
         for ((alert, judged), state) in verdicts.all().zip(&mut self.states) {
-            // An alert has one level, and waits until its finding reaches that.
-            let fires = if alert.level_for(judged) < alert.level {
-                f64::INFINITY
-            } else {
-                alert.fires_after_s(facts)
-            };
-            let is_harmless_again = judged.is_pending() && state.phase.is_firing();
-            let mut verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
-            let mut ends = alert.ends_after_s(facts);
-            if state.phase != Phase::Ok && no_longer_applies(alert, judged, facts) {
-                verdict = &Verdict::Good;
-                ends = ends.min(FACT_IS_OVER_S);
+            let step = Step { alert, judged, facts, since_s: since, dt };
+            if alert.is_harm() {
+                self.of_named_queues
+                    .advance(alert, judged, at, |state, verdict| _ = step.apply(state, verdict));
             }
-            // The rows have shown the harm, and its alert only waits for a sign against it. A read that fails is none.
-            let is_harm_pending = alert.is_harm() && matches!(state.phase, Phase::Pending { .. });
-            if is_harm_pending && judged.is_unchecked() && facts.sample.counts.ready.failure().is_some() {
-                verdict = &Verdict::Bad;
-            }
-            let dt = if is_harm_pending { since.max(0.0) } else { dt };
-            if let Some(fired) = state.step(verdict, at, dt, fires, ends) {
+            if let Some(fired) = step.apply(state, &judged.verdict) {
                 changes.push(Change {
                     alert,
                     fired,
@@ -238,6 +152,41 @@ impl QueueAlerts {
 
     pub fn pending(&self) -> usize {
         self.all().filter(|(_, s)| matches!(s.phase, Phase::Pending { .. })).count()
+    }
+}
+
+/// One sample's effect on an alert, for the table or for one of its named queues.
+struct Step<'a> {
+    alert: &'static Finding,
+    judged: &'a Judged,
+    facts: Facts<'a>,
+    /// Seconds since the sample before.
+    since_s: f64,
+    /// The same, or zero after a gap.
+    dt: f64,
+}
+
+impl Step<'_> {
+    fn apply(&self, state: &mut State, verdict: &Verdict) -> Option<bool> {
+        let Self { alert, judged, facts, since_s, dt } = *self;
+        // An alert has one level, and waits until its finding reaches that.
+        let fires =
+            if alert.level_for(judged) < alert.level { f64::INFINITY } else { alert.fires_after_s(facts) };
+        let is_harmless_again = judged.is_pending() && state.phase.is_firing();
+        let mut verdict = if is_harmless_again { &Verdict::Good } else { verdict };
+        let mut ends = alert.ends_after_s(facts);
+        if state.phase != Phase::Ok && no_longer_applies(alert, judged, facts) {
+            verdict = &Verdict::Good;
+            ends = ends.min(FACT_IS_OVER_S);
+        }
+        // The rows have shown the harm, and its alert only waits for a sign against it. A read that fails is none.
+        let is_harm_pending = alert.is_harm() && matches!(state.phase, Phase::Pending { .. });
+        let is_unchecked = verdict.why_unjudged().is_some() && judged.is_unchecked();
+        if is_harm_pending && is_unchecked && facts.sample.counts.ready.failure().is_some() {
+            verdict = &Verdict::Bad;
+        }
+        let dt = if is_harm_pending { since_s.max(0.0) } else { dt };
+        state.step(verdict, facts.sample.taken_at, dt, fires, ends)
     }
 }
 

@@ -6,6 +6,7 @@
 //! 4. `headline`: the first of them, or else the evidence of `health`.
 //! 5. `problem`: one row for each cause, with its consequences below it.
 
+mod alert_state;
 pub(super) mod alerts;
 pub(super) mod blamed;
 pub(super) mod grounds;
@@ -16,6 +17,7 @@ mod leader;
 #[cfg(test)]
 mod lock_tests;
 mod missed_reads;
+mod named_alerts;
 pub(super) mod onset;
 mod open_questions;
 pub(super) mod problem;

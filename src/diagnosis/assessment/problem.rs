@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 
 use super::grounds::Grounds;
 use super::headline;
+use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, StopsClaims, Verdict};
 use crate::diagnosis::rule::remedy::Remedy;
@@ -12,6 +13,7 @@ use crate::diagnosis::rule::summary::{Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::ignored::without_ignored;
 use crate::diagnosis::views::shown_facts::first_facts;
+use crate::diagnosis::words;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
@@ -142,6 +144,9 @@ impl Problem {
         if self.summary.set.is_none() {
             self.summary.set.clone_from(&consequence.summary.set);
         }
+        if self.summary.waiting.is_none() {
+            self.summary.waiting.clone_from(&consequence.summary.waiting);
+        }
         self.consequences.push(consequence);
     }
 }
@@ -158,7 +163,45 @@ pub(super) fn current(grounds: Grounds<'_>, ranked: &[(&'static Finding, Judged)
             }
         }
     }
+    for (finding, judged) in ranked.iter().filter(|(_, judged)| judged.by_queue.is_some()) {
+        if finding.is_about_waiting_jobs() && judged.verdict == Verdict::Bad {
+            without_ignored(grounds.facts, finding.name, |facts| {
+                add_other_queues(facts, finding, judged, &mut rows)
+            });
+        }
+    }
     rows
+}
+
+/// The findings are about the worst named queue. Each other one with this harm gets a critical row of its own.
+fn add_other_queues(facts: Facts<'_>, harm: &'static Finding, judged: &Judged, rows: &mut Vec<Problem>) {
+    for cause in facts.causes().iter().skip(1) {
+        let Some(name) = &cause.named_queue else { continue };
+        let is_about_it = |row: &Problem| {
+            row.summary.waiting.as_ref().is_some_and(|it| it.named_queue == cause.named_queue)
+        };
+        if *judged.verdict_in(name) != Verdict::Bad
+            || matches!(cause.blame, Blame::Session | Blame::Workers)
+            || rows.iter().any(|row| is_about_it(row) && row.level() == Level::Critical)
+        {
+            continue;
+        }
+        let said = words::backlog::with_backlog_of(facts, cause, Judged::bad(""), None);
+        let summary = Summary {
+            subject: name.clone(),
+            title: harm.headline_for(&said).to_owned(),
+            evidence: said.detail,
+            culprits: said.culprits,
+            set: said.set,
+            waiting: said.waiting,
+            ..Summary::default()
+        };
+        let since = Since::before(facts.sample.taken_at, cause.waited_s());
+        // Its warning would say the same.
+        rows.retain(|row| !(row.is_elsewhere && is_about_it(row)));
+        let place = rows.iter().take_while(|row| row.level() == Level::Critical).count();
+        rows.insert(place, Problem::new(harm, Stage::Open, Spell { summary, since, until: None }));
+    }
 }
 
 /// The quiet rows. Nothing folds under them.
@@ -194,6 +237,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         is_flood: judged.is_flood,
         is_shrinking: judged.is_shrinking,
         set: judged.set,
+        waiting: judged.waiting,
         ..Summary::default()
     };
     if judged.verdict != Verdict::Bad {

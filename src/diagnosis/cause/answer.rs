@@ -31,9 +31,11 @@ pub(in crate::diagnosis) enum Blame {
     Job,
     Workers,
     InSlots(InSlots),
-    /// The reason is known if the workers say which queues they serve.
     Queue {
+        /// Known if the workers say which queues they serve.
         why_unserved: Option<String>,
+        /// A type of another queue whose older jobs get done. Workers that serve both would take those first.
+        older_work: Option<String>,
     },
     /// `why` is the evidence, such as "other types get done".
     PassedOver {

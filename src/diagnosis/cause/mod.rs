@@ -94,7 +94,8 @@ fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
     let passed_over = passed_over::find(line);
     if passed_over::does_queue_stand(line, passed_over.as_ref()) {
         let why_unserved = line.types.iter().find_map(|of| facts.why_unserved(&of.job_type));
-        return Blame::Queue { why_unserved };
+        let older_work = older_work(line).filter(|_| why_unserved.is_none());
+        return Blame::Queue { why_unserved, older_work };
     }
     if let Some(PassedOver { job_type, why }) = passed_over {
         return Blame::PassedOver { job_type, why };
@@ -115,6 +116,14 @@ fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
         Some(job_type) => Blame::WaitsAlone { job_type },
         None => Blame::Unknown,
     }
+}
+
+fn older_work(line: &Line<'_>) -> Option<String> {
+    let works = |other: &&WorkRecord| other.since_success_s() <= line.record.wait_limit_s;
+    let others = line.records.named_queues.iter().filter(|it| it.named_queue != line.record.named_queue);
+    let older =
+        others.filter(works).flat_map(|other| &other.waits).filter(|wait| wait.seconds >= line.waited_s());
+    older.max_by_key(|wait| wait.jobs)?.job_type.clone()
 }
 
 /// Whether no job has finished for as long as one may wait, although jobs run or keep starting.

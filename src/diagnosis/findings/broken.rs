@@ -1,8 +1,11 @@
 //! Harm: nearly all jobs of a type, or of the queue, have failed for minutes.
 
 use super::{Facts, Judged, Verdict, failing, finding};
+use crate::diagnosis::harm::by_queue::failing_queues;
 use crate::diagnosis::harm::{Harm, Weight};
+use crate::diagnosis::rule::by_queue::ByQueue;
 use crate::diagnosis::state::jobs::failures::why_failures_are_unseen;
+use crate::model::constants::{BROKEN_SHARE, SHARE_MARGIN};
 
 finding! {
     name: "broken",
@@ -25,6 +28,18 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    let mut judged = judge_table(facts);
+    if judged.verdict.why_unjudged().is_none() {
+        let records = facts.records();
+        let nearly = failing_queues(&records, BROKEN_SHARE - SHARE_MARGIN)
+            .into_iter()
+            .map(|name| (name, Verdict::Near));
+        judged.by_queue = ByQueue::new(facts, Harm::Broken, nearly);
+    }
+    judged
+}
+
+fn judge_table(facts: Facts<'_>) -> Judged {
     match facts.failures().first() {
         Some(worst) if facts.harms().has(Harm::Broken) => {
             let job_type = worst.job_type.filter(|name| !name.is_empty());

@@ -101,9 +101,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
-    let work = &facts.records().table;
-    let do_others_finish = work.since_success_s() <= work.wait_limit_s && !facts.harms().has(Harm::Stopped);
-    let explains_late_jobs = do_others_finish && is_one_type_late(facts);
+    let explains_late_jobs = !facts.harms().has(Harm::Stopped) && is_one_type_late(facts);
     super::as_cause_if(explains_late_jobs, judged.about(set))
 }
 

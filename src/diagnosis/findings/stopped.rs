@@ -1,7 +1,9 @@
 //! Harm: work has been owed for minutes, and no job has succeeded in that time, whatever the cause.
 
 use super::{Facts, Judged, Verdict, finding};
-use crate::diagnosis::harm::Harm;
+use crate::diagnosis::harm::{Harm, Ruling};
+use crate::diagnosis::records::record::WorkRecord;
+use crate::diagnosis::rule::by_queue::ByQueue;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::state::jobs::type_flow::probably_moves;
 use crate::diagnosis::state::workers::records::about_workers;
@@ -52,6 +54,17 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
+    let (records, harms) = (facts.records(), facts.harms());
+    let mut unharmed = Vec::new();
+    for (record, ruling) in records.named_queues.iter().zip(&harms.named_queues) {
+        unharmed.push((record.queue_name(), without_stop(facts, record, ruling, ruling.is_very_late())));
+    }
+    unharmed
+        .extend(facts.sample.activity.overdue.missed().map(|why| ("", Verdict::Skipped(why.to_string()))));
+    Judged { by_queue: ByQueue::new(facts, Harm::Stopped, unharmed), ..judge_table(facts) }
+}
+
+fn judge_table(facts: Facts<'_>) -> Judged {
     let Some(stop) = worst(facts) else { return judge_without_stop(facts) };
     let time = age(stop.seconds);
     if let Some(name) = &stop.named_queue {
@@ -77,26 +90,35 @@ fn judge(facts: Facts<'_>) -> Judged {
     words::with_cause(facts, judged)
 }
 
-/// An alert ends only once work is known to go on.
 fn judge_without_stop(facts: Facts<'_>) -> Judged {
     let (records, harms) = (facts.records(), facts.harms());
-    if let Some(why) = harms.rulings().find_map(|ruling| ruling.doubt).or(records.why_unread.as_deref()) {
-        return Judged::skipped(why);
+    let mut judged = records.why_unread.as_deref().map_or_else(|| Judged::good("no"), Judged::skipped);
+    for (record, ruling) in records.all().zip(harms.rulings()) {
+        match without_stop(facts, record, ruling, harms.has(Harm::VeryLate)) {
+            Verdict::Skipped(why) => return Judged::skipped(why),
+            Verdict::Near if judged.verdict == Verdict::Good => judged.verdict = Verdict::Near,
+            _ => {}
+        }
     }
+    judged
+}
+
+/// An alert ends only once work is known to go on.
+fn without_stop(facts: Facts<'_>, record: &WorkRecord, ruling: &Ruling, is_very_late: bool) -> Verdict {
+    if let Some(why) = ruling.doubt {
+        return Verdict::Skipped(why.to_owned());
+    }
+    let lacks_success = record.since_success_s() > STOPPED_AFTER_S;
     // Work may be owed for overdue jobs or for leases, which a read that failed doesn't show.
     let failure = facts.sample.activity.overdue.missed().or(facts.sample.leases.failure());
-    let mut is_near = false;
-    for (record, ruling) in records.all().zip(harms.rulings()) {
-        let lacks_success = record.since_success_s() > STOPPED_AFTER_S;
-        if let Some(why) = failure.filter(|_| lacks_success) {
-            return Judged::skipped(why.to_string());
-        }
-        // If the alert ended with the first success, `very-late` might page again for the same backlog.
-        is_near |= ruling.stays_late() && !harms.has(Harm::VeryLate);
-        // Nor does it end because the waiting jobs have all been taken, and lost.
-        let do_jobs_wait = ruling.latest.as_ref().is_some_and(|wait| wait.seconds > WAITS_S);
-        let are_many_lost = record.running >= MANY_HELD && !record.has_usual_long_run;
-        is_near |= lacks_success && (are_many_lost || record.running > 0 && do_jobs_wait);
+    if let Some(why) = failure.filter(|_| lacks_success) {
+        return Verdict::Skipped(why.to_string());
     }
-    Judged { verdict: if is_near { Verdict::Near } else { Verdict::Good }, ..Judged::good("no") }
+    // If the alert ended with the first success, `very-late` might page again for the same backlog.
+    let may_page_again = ruling.stays_late() && !is_very_late;
+    // Nor does it end because the waiting jobs have all been taken, and lost.
+    let do_jobs_wait = ruling.latest.as_ref().is_some_and(|wait| wait.seconds > WAITS_S);
+    let are_many_lost = record.running >= MANY_HELD && !record.has_usual_long_run;
+    let may_be_lost = lacks_success && (are_many_lost || record.running > 0 && do_jobs_wait);
+    if may_page_again || may_be_lost { Verdict::Near } else { Verdict::Good }
 }

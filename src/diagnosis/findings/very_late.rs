@@ -1,8 +1,9 @@
 //! Harm: a job has waited ten times its limit, and the backlog won't be gone soon.
 
-use super::{Clues, Facts, Judged, Since, finding};
+use super::{Clues, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::records::record::Wait;
+use crate::diagnosis::rule::by_queue::ByQueue;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::words::backlog::with_backlog;
@@ -35,6 +36,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
+    let unread = facts.sample.activity.overdue.missed().map(|why| ("", Verdict::Skipped(why.to_string())));
+    Judged { by_queue: ByQueue::new(facts, Harm::VeryLate, unread), ..judge_table(facts) }
+}
+
+fn judge_table(facts: Facts<'_>) -> Judged {
     let Some(wait) = very_late_wait(facts) else {
         // A read that failed doesn't show that scheduled jobs are on time, or that each backlog shrinks.
         let doubt = facts.harms().table.doubt.map(str::to_owned).or(facts.records().why_unread.clone());

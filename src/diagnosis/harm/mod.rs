@@ -10,6 +10,7 @@
 //! Example: mails have waited for 6 minutes without a success, and a report runs within its usual hour. The report excuses other
 //! reports in its own queue, and no mail. So work has stopped.
 
+pub(in crate::diagnosis) mod by_queue;
 mod excuse;
 #[cfg(test)]
 mod tests;

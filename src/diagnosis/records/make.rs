@@ -66,9 +66,12 @@ pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
         }
         named_queues.push(record);
     }
+    let is_any_late = table.waits.iter().any(Wait::is_late);
+    let ready = facts.backlog.and_then(|backlog| backlog.ready.current());
     Records {
         types: of_types(facts, &waits, &long_runs),
-        why_unread: why_unread.filter(|_| table.waits.iter().any(Wait::is_late)),
+        why_unread: why_unread.filter(|_| is_any_late),
+        may_lack_queues: is_any_late && ready.is_some_and(|ready| ready.more || ready.is_sampled()),
         table,
         named_queues,
     }
@@ -297,9 +300,12 @@ fn of_types(facts: Facts<'_>, waits: &Waits, long_runs: &[LongRun<'_>]) -> Vec<W
     let mut records = Vec::new();
     for name in names {
         let past = pasts.get(name);
+        let queue =
+            past.and_then(|past| past.named_queue.as_deref()).or(name.split_once('/').map(|it| it.0));
         let last_success = facts.sample.activity.successes.by_type.get(name);
         let mut record = WorkRecord {
             job_type: Some(name.to_owned()),
+            in_queue: facts.sample.ways.workers_serve.name(name, queue).map(str::to_owned),
             deaths_in_a_row: match past {
                 Some(past) => facts.deaths_in_a_row(past).map(|deaths| deaths.jobs),
                 None => failed_runs_in_a_row(facts, name),

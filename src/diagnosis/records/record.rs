@@ -16,6 +16,9 @@ pub(crate) struct Records {
     /// Why the named queues have no records, although jobs are late.
     #[serde(skip)]
     pub why_unread: Option<String>,
+    /// Whether jobs are late, and so many are ready that some named queues may have no record.
+    #[serde(skip)]
+    pub may_lack_queues: bool,
 }
 
 impl Records {
@@ -91,6 +94,9 @@ pub(crate) struct WorkRecord {
     /// Only in the record of a named queue.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub named_queue: Option<String>,
+    /// Only in the record of a type: its named queue, if the table has such.
+    #[serde(skip)]
+    pub in_queue: Option<String>,
     /// The one that's furthest beyond its limit comes first. A type's record has none.
     #[serde(skip)]
     pub waits: Vec<Wait>,
@@ -166,6 +172,11 @@ pub(crate) struct WorkRecord {
 }
 
 impl WorkRecord {
+    /// Empty for the table.
+    pub(crate) fn queue_name(&self) -> &str {
+        self.named_queue.as_deref().or(self.in_queue.as_deref()).unwrap_or("")
+    }
+
     /// Keeps the source by which work has been owed longest.
     pub(crate) fn owe(&mut self, source: Owed, seconds: Option<f64>) {
         let is_of_waits = matches!(source, Owed::DueJob | Owed::LateJobs);

@@ -1,12 +1,14 @@
 //! A finding: one reason why work isn't getting done.
 
+use super::by_queue::ByQueue;
 use super::culprit::Culprit;
 use super::kind::{Kind, Story};
 pub use super::policy::Level;
 use super::policy::{Case, Policy, Reason};
 use super::remedy::Remedy;
 use super::since::{Clues, Since};
-use super::summary::{Spell, Summary};
+use super::summary::{Spell, Summary, WaitingJobs};
+pub use super::verdict::Verdict;
 use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::ignored::without_ignored;
@@ -305,7 +307,7 @@ impl Finding {
         self.level == Level::Critical && self.scope != Scope::Server && !self.is_harm()
     }
 
-    pub(in crate::diagnosis) fn is_harm(&self) -> bool {
+    pub(crate) fn is_harm(&self) -> bool {
         matches!(self.policy, Policy::Harm(_))
     }
 
@@ -375,31 +377,6 @@ fn is_stop_on_record(facts: Facts<'_>) -> bool {
         || queues.any(|(record, ruling)| ruling.stopped_s.is_some() && !record.may_show_work)
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    /// The condition is false by a clear margin.
-    Good,
-    /// The value is only just within its limit. A firing alert keeps firing.
-    Near,
-    Bad,
-    /// The finding can't be judged right now, for the given reason.
-    Unknown(String),
-    /// The finding doesn't apply to this queue, for the given reason. That ends its alert.
-    NotApplicable(String),
-    /// The table could tell, but pgwake didn't get a figure that the finding needs, for the given reason.
-    Skipped(String),
-}
-
-impl Verdict {
-    /// Why the finding couldn't be judged.
-    pub fn why_unjudged(&self) -> Option<&str> {
-        match self {
-            Self::Unknown(why) | Self::NotApplicable(why) | Self::Skipped(why) => Some(why),
-            _ => None,
-        }
-    }
-}
-
 /// A verdict with the value behind it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Judged {
@@ -434,6 +411,10 @@ pub struct Judged {
     pub(in crate::diagnosis) is_shrinking: bool,
     /// Whether it has led the verdict of the last sample.
     pub(in crate::diagnosis) has_led: bool,
+    /// Only for a harm.
+    pub(in crate::diagnosis) by_queue: Option<ByQueue>,
+    /// The waiting jobs that its words are about.
+    pub(in crate::diagnosis) waiting: Option<WaitingJobs>,
     /// What it would say without the user's `ignore`.
     pub(in crate::diagnosis) ignored: Option<Box<Judged>>,
 }
@@ -479,6 +460,8 @@ impl Judged {
             is_flood: false,
             is_shrinking: false,
             has_led: false,
+            by_queue: None,
+            waiting: None,
             ignored: None,
         }
     }
@@ -623,14 +606,23 @@ impl Judged {
 
     /// Withdraws a verdict that all is well, if it isn't known how many jobs wait or for how long.
     #[must_use]
-    pub(in crate::diagnosis) fn unless_blind(self, facts: Facts<'_>) -> Self {
-        match facts.blind_spot() {
-            Some(spot)
-                if matches!(self.verdict, Verdict::Good | Verdict::Near | Verdict::NotApplicable(_)) =>
-            {
-                Self::skipped(spot.why)
-            }
-            _ => self,
+    pub(in crate::diagnosis) fn unless_blind(mut self, facts: Facts<'_>) -> Self {
+        let Some(spot) = facts.blind_spot() else { return self };
+        if matches!(self.verdict, Verdict::Good | Verdict::Near | Verdict::NotApplicable(_)) {
+            return Self::skipped(spot.why);
+        }
+        if let Some(by_queue) = &mut self.by_queue {
+            by_queue.withdraw_good(&spot.why);
+        }
+        self
+    }
+
+    /// A harm's verdict for one named queue. If the table can't be judged, none of its queues can.
+    pub(crate) fn verdict_in(&self, named_queue: &str) -> &Verdict {
+        match &self.by_queue {
+            Some(by_queue) => by_queue.of(named_queue),
+            None if self.verdict.why_unjudged().is_some() => &self.verdict,
+            None => &Verdict::Good,
         }
     }
 

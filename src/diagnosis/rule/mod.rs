@@ -1,5 +1,6 @@
 //! What a finding is made of: its declaration, its verdict, its culprit and its row.
 
+pub(super) mod by_queue;
 pub(super) mod connections;
 pub(super) mod culprit;
 pub(super) mod failed_jobs;
@@ -14,3 +15,4 @@ pub(super) mod range;
 pub(super) mod remedy;
 pub(super) mod since;
 pub(super) mod summary;
+mod verdict;

@@ -24,6 +24,8 @@ pub(crate) struct Summary {
     pub error: Option<String>,
     pub culprits: Vec<Culprit>,
     pub stuck: Option<StuckJobs>,
+    /// The waiting jobs that its words are about.
+    pub waiting: Option<WaitingJobs>,
     /// The waiting or failed jobs that the problem is about. Its keys take no others.
     pub set: Option<JobMatch>,
     /// So many jobs of the set have failed for good.
@@ -48,6 +50,23 @@ pub(crate) struct Summary {
     pub running_job: Option<String>,
     /// Whether it keeps the level of its finding, although another row of that explains a harm.
     pub is_harmless: bool,
+}
+
+/// What a line of the configuration needs to know about the jobs that wait in one named queue.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct WaitingJobs {
+    /// `None` if the table is one queue.
+    pub named_queue: Option<String>,
+    /// Those with a wait. The latest comes first.
+    pub types: Vec<String>,
+    pub jobs: u64,
+    /// For this long, some of them have been due.
+    pub seconds: f64,
+    pub is_late: bool,
+    /// Whether their named queue stands, while others work.
+    pub does_queue_stand: bool,
+    /// Whether only this part of their queue waits.
+    pub is_one_type: bool,
 }
 
 #[derive(Clone, Debug)]

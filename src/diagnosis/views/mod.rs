@@ -2,7 +2,7 @@
 
 pub mod check;
 pub(crate) mod queue_row;
-mod quieting;
+pub(crate) mod quieting;
 pub(crate) mod release_grounds;
 pub(crate) mod remembered;
 pub mod runbook;

@@ -11,10 +11,18 @@ use crate::text::{age, rate, width};
 
 /// Makes a finding's evidence of its backlog. `late` is a type that's beyond its own limit, in words.
 pub(in crate::diagnosis) fn with_backlog(facts: Facts<'_>, judged: Judged, late: Option<String>) -> Judged {
-    let causes = facts.causes();
-    let Some(cause) = causes.first().filter(|_| judged.verdict == Verdict::Bad) else {
-        return judged.because(facts.waiting());
-    };
+    match facts.causes().first().filter(|_| judged.verdict == Verdict::Bad) {
+        Some(cause) => with_backlog_of(facts, cause, judged, late),
+        None => judged.because(facts.waiting()),
+    }
+}
+
+pub(in crate::diagnosis) fn with_backlog_of(
+    facts: Facts<'_>,
+    cause: &Cause,
+    judged: Judged,
+    late: Option<String>,
+) -> Judged {
     let mut evidence = Vec::from_iter(late);
     let has_cause = matches!(
         cause.blame,

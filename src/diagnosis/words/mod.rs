@@ -11,8 +11,10 @@
 pub(in crate::diagnosis) mod backlog;
 
 use crate::diagnosis::cause::answer::{Blame, Cause, InSlots};
+use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Judged, Verdict};
+use crate::diagnosis::rule::summary::WaitingJobs;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::SENTENCE_CELLS;
 use crate::model::{Holder, JobMatch, JobState, Lease, Quality, Slowed};
@@ -35,6 +37,7 @@ pub(in crate::diagnosis) fn with_words_of(facts: Facts<'_>, cause: &Cause, mut j
     }
     judged.title_of_cause = title(cause);
     judged.is_flood = cause.is_flood();
+    judged.waiting = waiting_jobs(facts, cause);
     judged.set = judged.set.map(|set| in_queue_of(facts, cause, set));
     let mut evidence = sentence(facts, cause);
     evidence.push(judged.detail);
@@ -42,12 +45,28 @@ pub(in crate::diagnosis) fn with_words_of(facts: Facts<'_>, cause: &Cause, mut j
     judged.blaming(marked_types(cause).into_iter().map(|name| Culprit::Type(name.to_owned())))
 }
 
+fn waiting_jobs(facts: Facts<'_>, cause: &Cause) -> Option<WaitingJobs> {
+    let records = facts.records();
+    let queue = records.queue_of(cause.waits.first()?);
+    Some(WaitingJobs {
+        named_queue: queue.named_queue.clone(),
+        types: cause.waits.iter().filter_map(|wait| wait.job_type.clone()).collect(),
+        jobs: cause.jobs,
+        seconds: cause.waits.iter().map(|wait| wait.seconds).chain(queue.owed_for_s).fold(0.0, f64::max),
+        is_late: cause.waits.iter().any(Wait::is_late),
+        does_queue_stand: matches!(cause.blame, Blame::Queue { .. }),
+        is_one_type: cause.blamed_type().is_some()
+            && queue.owed_beside_waits_s == 0.0
+            && cause.waits.iter().skip(1).all(|wait| !wait.is_late()),
+    })
+}
+
 /// `None` leaves the title to the finding.
 fn title(cause: &Cause) -> Option<&'static str> {
     match &cause.blame {
         Blame::InSlots(_) => Some("jobs are stuck behind one type"),
-        Blame::Queue { why_unserved: Some(_) } => Some("no worker serves one queue"),
-        Blame::Queue { why_unserved: None } => Some("one queue stands still"),
+        Blame::Queue { why_unserved: Some(_), .. } => Some("no worker serves one queue"),
+        Blame::Queue { why_unserved: None, .. } => Some("one queue stands still"),
         Blame::PassedOver { .. } => Some("one type of job waits"),
         Blame::OnlyStarts => Some("running, but nothing finishes"),
         _ => None,
@@ -58,9 +77,11 @@ fn title(cause: &Cause) -> Option<&'static str> {
 fn sentence(facts: Facts<'_>, cause: &Cause) -> Vec<String> {
     match &cause.blame {
         Blame::InSlots(found) => vec![describe_slots(facts, found)],
-        Blame::Queue { why_unserved } => {
+        Blame::Queue { why_unserved, older_work } => {
             let name = describe_queue(cause.named_queue.as_deref().unwrap_or_default());
-            let mut all = vec![format!("{name} stands"), jobs_wait(facts, cause, None)];
+            let mut all = vec![format!("{name} stands")];
+            all.extend(older_work.as_ref().map(|job_type| format!("older {job_type} jobs get done")));
+            all.push(jobs_wait(facts, cause, None));
             all.extend(why_unserved.clone());
             all
         }

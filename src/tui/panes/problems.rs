@@ -4,9 +4,11 @@ use std::collections::HashSet;
 
 use super::page::{Page, without_error};
 use crate::config::keys::Action;
+use crate::diagnosis::views::quieting::Quieting;
 use crate::diagnosis::views::work::describe_work;
 use crate::diagnosis::{Level, Problem, Remedy, ShownFacts, Stage, StuckJobs};
 use crate::model::Holder;
+use crate::model::JobAction;
 use crate::text::{age, counted};
 use crate::tui::Role;
 use crate::tui::hints::{is_allowed, key_label, usable, would_help};
@@ -33,7 +35,8 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     page.gap();
     let (last, first): (Vec<Remedy>, Vec<Remedy>) =
         usable(page.ui, &summary.remedies).into_iter().partition(|remedy| *remedy == Remedy::GiveUp);
-    if let Some(check) = row.finding.kind.outside_check()
+    let facts = app.finding_facts(page.ui.now);
+    if let Some(check) = facts.and_then(|facts| row.outside_check(facts))
         && first.is_empty()
         && matches!(row.stage, Stage::Open | Stage::Pending)
     {
@@ -90,22 +93,34 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         offer(page, Action::Details, Some("why this level, and how to quiet it"));
         return super::EVIDENCE.to_owned();
     }
-    if let Some(quieting) = app.finding_facts(page.ui.now).and_then(|facts| row.quieting(facts)) {
+    let unserved = facts.and_then(|facts| row.quieting_of_unserved(facts));
+    if let Some(quieting) =
+        facts.and_then(|facts| row.quieting(facts)).filter(|it| Some(it) != unserved.as_ref())
+    {
         page.heading("If this is normal");
-        let how = if quieting.has_table {
-            "Set this in your configuration"
-        } else {
-            "Add this to your configuration"
-        };
-        page.text(&format!("{how}, and restart pgwake:"), Role::Dim);
-        for line in &quieting.lines {
-            page.text(line, Role::Text);
-        }
+        configuration(page, &quieting);
+    }
+    if let Some(quieting) = &unserved {
+        page.heading("If nobody is meant to serve this queue");
+        offer(page, Action::Job(JobAction::GiveUp), Some("give up its jobs, or else ignore its alerts"));
+        configuration(page, quieting);
     }
     if !row.is_quiet() {
         work(page);
     }
     summary.title.clone()
+}
+
+fn configuration(page: &mut Page<'_>, quieting: &Quieting) {
+    let how = if quieting.has_table {
+        "Set this in your configuration"
+    } else {
+        "Add this to your configuration"
+    };
+    page.text(&format!("{how}, and restart pgwake:"), Role::Dim);
+    for line in &quieting.lines {
+        page.text(line, Role::Text);
+    }
 }
 
 /// `None` if the key's own help says it.
