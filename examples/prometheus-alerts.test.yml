@@ -97,6 +97,149 @@ tests:
               runbook: pgwake runbook no-worker
       - eval_time: 4m
         alertname: PgwakeCritical
+  - name: a fault in one named queue gives one page, with its name
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "0 1x5 0 0"
+      - series: pgwake_alert_firing{queue="oban", alert="very-late", level="critical"}
+        values: "0 0 0 1x3 0 0"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0x8"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="very-late", level="critical"}
+        values: "0x8"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "0 1x5 0 0"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="very-late", level="critical"}
+        values: "0 0 0 1x3 0 0"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PgwakeCritical
+        exp_alerts: &mail_stopped
+          - exp_labels: { severity: critical, level: critical, queue: oban, named_queue: mail, alert: stopped }
+            exp_annotations:
+              summary: "oban / mail: stopped"
+              runbook: pgwake runbook stopped
+      - eval_time: 5m
+        alertname: PgwakeCritical
+        exp_alerts: *mail_stopped
+      - eval_time: 7m
+        alertname: PgwakeCritical
+        exp_alerts: []
+  - name: a second named queue gives a new page, and the first one ends alone
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1x9"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0x9"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1x5 0x3"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="payments", alert="stopped", level="critical"}
+        values: "0 0 0 1x6"
+    promql_expr_test:
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+          - { labels: '{named_queue="payments", alert="stopped"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{named_queue="payments", alert="stopped"}', value: 1 }
+  - name: without a worker no named page begins, and an open one stays
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1x14"
+      - series: pgwake_alert_firing{queue="oban", alert="no-worker", level="critical"}
+        values: "0 0 1x4 0x7"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0x14"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1x14"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="payments", alert="stopped", level="critical"}
+        values: "0 0 0 1x11"
+    promql_expr_test:
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+          - { labels: '{alert="no-worker"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+          - { labels: '{alert="no-worker"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+          - { labels: '{named_queue="payments", alert="stopped"}', value: 1 }
+  - name: queues that recover after a lock give no page of their own
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="table-locked", level="critical"}
+        values: "1x5 0x4"
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "0 0 1x4 0x3"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0x10"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "0 0 1x4 0x3"
+    promql_expr_test:
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alert="table-locked"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alert="table-locked"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 7m
+        exp_samples: []
+  - name: a named queue's page hides no page for overdue jobs
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1x6"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0 0 0 1x3"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1x6"
+    promql_expr_test:
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+          - { labels: '{alert="stopped"}', value: 1 }
+  - name: a named queue's page outlasts a database that's away
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1 1 stale _x3 1"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0 0 stale _x3 0"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale _x3 1"
+    promql_expr_test:
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+      - expr: count by (named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
   - name: an exporter that is gone
     interval: 1m
     input_series:

@@ -24,20 +24,45 @@ groups:
           runbook: pgwake runbook numbers-stale
       # While the database is away, firing alerts disappear from the metrics. Keep them for five minutes, until
       # PgwakeDown fires. An alert that pgwake reports as over ends at once.
+      - record: pgwake:table_harm:firing
+        # In a table with named queues, this is only what none of them covers, such as overdue jobs.
+        expr: >-
+          last_over_time(pgwake_named_queue_alert_firing{named_queue=""}[5m]) == 1
+          or (last_over_time(pgwake_alert_firing{alert=~"stopped|very-late|broken"}[5m]) == 1
+          unless last_over_time(pgwake_named_queue_alert_firing{named_queue=""}[5m])
+          unless ignoring (named_queue) last_over_time(pgwake_named_queue_alert_firing[5m]) == 1)
+      - record: pgwake:named_queue_harm:firing
+        # Without a worker, or behind a lock, all queues stop for one reason. No page of a named queue begins then, nor in the two
+        # minutes in which they recover. Those that are open stay.
+        expr: >-
+          (last_over_time(pgwake_named_queue_alert_firing{named_queue!=""}[5m]) == 1
+          unless ignoring (alert, named_queue) max_over_time(pgwake_alert_firing{alert=~"no-worker|table-locked"}[2m]) == 1)
+          or (last_over_time(pgwake_named_queue_alert_firing{named_queue!=""}[5m]) == 1
+          and ignoring (alert, alertname, alertstate, severity) ALERTS{alertname="PgwakeCritical"})
+      - record: pgwake:critical:firing
+        # The table's page stays open for the named queues that are held back.
+        expr: >-
+          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[5m]) == 1
+          or pgwake:table_harm:firing
+          or pgwake:named_queue_harm:firing
+          or max without (named_queue) (last_over_time(pgwake_named_queue_alert_firing[5m]) == 1
+          unless pgwake:named_queue_harm:firing)
       - alert: PgwakeCritical
-        # A queue pages once. The page has the name of its first critical alert, and lasts until none is left.
+        # A table pages once, and so does each named queue. The page has the name of its first critical alert, and lasts until
+        # none is left.
         expr: >-
           (max without (alertname, alertstate, severity) (ALERTS{alertname="PgwakeCritical"})
-          and ignoring (alert) last_over_time(pgwake_alert_firing{level="critical"}[5m]) == 1)
-          or ignoring (alert) topk without (alert) (1,
-          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[5m]) == 1)
-          or ignoring (alert) last_over_time(pgwake_alert_firing{alert="stopped"}[5m]) == 1
-          or ignoring (alert) last_over_time(pgwake_alert_firing{alert="very-late"}[5m]) == 1
-          or ignoring (alert) last_over_time(pgwake_alert_firing{alert="broken"}[5m]) == 1
+          and ignoring (alert) pgwake:critical:firing)
+          or ignoring (alert) topk without (alert) (1, pgwake:critical:firing{alert!~"stopped|very-late|broken"})
+          or ignoring (alert) pgwake:critical:firing{alert="stopped"}
+          or ignoring (alert) pgwake:critical:firing{alert="very-late"}
+          or ignoring (alert) pgwake:critical:firing{alert="broken"}
         labels:
           severity: critical
         annotations:
-          summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
+          summary: >-
+            {{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}{{ with $labels.named_queue }} / {{ . }}{{ end }}:
+            {{ $labels.alert }}
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeWarning
         expr: last_over_time(pgwake_alert_firing{level="warning"}[5m]) == 1

@@ -3,17 +3,19 @@
 use std::fmt::Write;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::outages::{Miss, Outages, Read};
 use super::reads::at;
 use super::world::{Setting, World};
-use crate::config::Thresholds;
+use crate::config::{Settings, Thresholds};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::views::check::{Ranges, check};
-use crate::diagnosis::{Assessment, Change, Diagnosis};
-use crate::diagnosis::{Level, Remedy, Watch};
+use crate::diagnosis::{Assessment, Change, Diagnosis, Problem};
+use crate::diagnosis::{FINDINGS, Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
-use crate::model::{JobState, Reading, Sample, Served, Trouble};
+use crate::export::metrics::render;
+use crate::model::{JobState, Limits, LinkState, Reading, Sample, Served, Trouble};
 use crate::queue::Ends;
 
 /// The pacer lets no such read rest for longer.
@@ -31,6 +33,7 @@ pub(super) struct Watcher {
     pub(super) drains: bool,
     /// The alerts that the last sample fired or ended.
     pub(super) changes: Vec<Change>,
+    limits: Vec<Limits>,
     ends_read_at: Option<i64>,
     failed_at_last_read: u64,
     estimator: Estimator,
@@ -46,11 +49,17 @@ impl Watcher {
             outages: Outages::default(),
             drains: false,
             changes: Vec::new(),
+            limits: Vec::new(),
             ends_read_at: None,
             failed_at_last_read: 0,
             estimator: Estimator::default(),
             watch: Watch::new(Thresholds::default(), 30.0),
         }
+    }
+
+    /// `text` is a configuration file.
+    pub(super) fn with_limits(text: &str) -> Self {
+        Self { limits: Settings::parse(text, "pgwake.toml").unwrap().limits, ..Self::new() }
     }
 
     pub(super) fn look(&mut self, world: &World) -> Diagnosis {
@@ -81,6 +90,7 @@ impl Watcher {
         let inflow = world.inflow();
         followed.activity.became_due = Reading::exact(inflow.all, at(world.now));
         followed.inflow = Some(inflow);
+        followed.ways.limits = self.limits.clone().into();
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
         followed.ways.arrivals_lag = world.setting.counts_inserts;
@@ -183,6 +193,29 @@ impl Watcher {
 
     pub(super) fn assessment(&self) -> Arc<Assessment> {
         self.watch.assessment(&self.sample)
+    }
+
+    /// The lines of configuration that `i` prints for this row.
+    pub(super) fn suggestion(&self, row: &Problem) -> Option<String> {
+        Some(row.quieting(self.watch.facts(&self.sample))?.lines.join("\n"))
+    }
+
+    /// Without the label `ledger`, which repeats `queue`.
+    pub(super) fn metrics(&mut self) -> String {
+        self.watch.link = LinkState::Up;
+        let server = r#"{"address": "", "version": "15", "role": "primary", "pid": 1, "queues": []}"#;
+        self.watch.server = serde_json::from_str(server).map(Some).unwrap();
+        render(&self.watch, Duration::from_secs(self.sample.taken_at.timestamp() as u64))
+            .replace(",ledger=\"jobs\"", "")
+    }
+
+    /// The named queues for which a harm's alert fires.
+    pub(super) fn paged_queues(&self) -> Vec<&str> {
+        let alerts = &self.watch.queue("jobs").unwrap().alerts.of_named_queues;
+        let mut names = alerts.names();
+        names.retain(|name| FINDINGS.iter().any(|alert| alerts.phase(name, alert).is_firing()));
+        names.sort_unstable();
+        names
     }
 
     pub(super) fn check_line(&self) -> String {

@@ -68,6 +68,10 @@ impl Outages {
         Self(all)
     }
 
+    pub(super) fn of(read: Read, during: Range<i64>) -> Self {
+        Self(vec![Outage { read, miss: Miss::TimesOut, during }])
+    }
+
     pub(super) fn miss(&self, read: Read, now: i64) -> Option<Miss> {
         Some(self.0.iter().find(|it| it.read == read && it.during.contains(&now))?.miss)
     }

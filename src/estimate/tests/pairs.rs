@@ -11,11 +11,11 @@ use crate::model::constants::MISSING_IDS;
 
 const MINUTE: i64 = 60;
 /// The table has this much of a past when pgwake starts.
-const OPENS_AT: i64 = 24 * MINUTE;
+pub(super) const OPENS_AT: i64 = 24 * MINUTE;
 const FAULT_AT: i64 = OPENS_AT + 2 * MINUTE;
 /// A second watcher of the shared table comes this late.
 const LATE_AT: i64 = FAULT_AT + 9 * MINUTE;
-const ENDS_AT: i64 = FAULT_AT + 15 * MINUTE;
+pub(super) const ENDS_AT: i64 = FAULT_AT + 15 * MINUTE;
 /// A bystander may put off a page by this much.
 const DELAY_S: i64 = 30;
 /// Where the table doesn't record its ends, a watcher knows a queue's own pace after this time.
@@ -105,18 +105,20 @@ impl SeenWork {
     }
 }
 
-struct Pair {
-    fault: Option<Workers>,
+pub(super) struct Pair {
+    pub(super) fault: Option<Workers>,
     bystander: Bystander,
     /// In the order of [`NAMES`].
-    alone: [World; 2],
-    table: SharedTable,
+    pub(super) alone: [World; 2],
+    pub(super) table: SharedTable,
+    /// Whether it has paged alone.
+    has_bystander_paged: bool,
 }
 
 type Outcome = Result<(), String>;
 
 impl Pair {
-    fn draw(seed: u64) -> Self {
+    pub(super) fn draw(seed: u64) -> Self {
         use Bystander::*;
         let mut day = Day::draw(seed);
         if seed.is_multiple_of(3) {
@@ -125,10 +127,11 @@ impl Pair {
         let bystander = [Busy, LongReport, Flood, FailuresOver][seed as usize % 4];
         let other = bystander.world(&day.model.world, seed);
         let alone = [day.model.world, other];
-        Self { fault: day.fault, bystander, table: SharedTable::new(alone.clone()), alone }
+        let table = SharedTable::new(alone.clone());
+        Self { fault: day.fault, bystander, table, alone, has_bystander_paged: false }
     }
 
-    fn pass_until(&mut self, second: i64) {
+    pub(super) fn pass_until(&mut self, second: i64) {
         while self.alone[0].now < second {
             if let Some(fault) = self.fault.filter(|_| self.alone[0].now == FAULT_AT) {
                 self.alone[0].workers = fault;
@@ -160,6 +163,7 @@ impl Pair {
             for (pager, world) in alone.iter_mut().zip(&self.alone) {
                 has_paged_alone |= pager.look(world).level == Level::Critical;
             }
+            self.has_bystander_paged |= alone[1].pages_since.is_some();
             // Where quick jobs leave no trace, one alone may seem to have stopped although its jobs succeed.
             let mail = &self.alone[0];
             if mail.last_success > Some(now - 5 * MINUTE) && alone[0].watcher.pages_only_for_stop() {
@@ -193,7 +197,11 @@ impl Pair {
     /// `due_at`: since when the fault has paged alone, and a watcher could tell the queues apart.
     fn compare(&self, together: &Pager, due_at: Option<i64>, has_paged_alone: bool) -> Option<String> {
         let mail = &self.alone[0];
-        if together.pages_since.is_some() {
+        let paged = together.watcher.paged_queues();
+        if paged.contains(&NAMES[1]) && !self.has_bystander_paged {
+            return Some("the bystander's own series fires".to_owned());
+        }
+        if together.pages_since.is_some() && (paged.contains(&NAMES[0]) || due_at.is_none()) {
             let is_false = self.fault.is_none() && !has_paged_alone;
             return is_false.then(|| "two days that don't page alone page together".to_owned());
         }

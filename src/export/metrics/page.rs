@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use super::families::{FAMILIES, Value, family};
+use super::named_queues;
 use crate::diagnosis::figures::TABLE;
 use crate::diagnosis::{Phase, Watch, WorkerTotals, is_of_all_databases, is_server_wide};
 use crate::model::{Backlog, COMMIT, ListenState, Sample, ScanReason, VERSION};
@@ -235,6 +236,11 @@ fn add_derived(page: &mut Page, watch: &Watch, s: &Sample) {
 /// Adds the alerts that were firing when a database could last be read. Nothing has shown that they ended.
 pub(super) fn add_unresolved_alerts(page: &mut Page, watch: &Watch) {
     for (at, sample) in watch.newest().enumerate() {
+        if let Some(queue) = watch.queue(&sample.queue) {
+            for series in named_queues::unresolved(sample, &queue.alerts) {
+                page.put(series.name, &series.labels, series.value);
+            }
+        }
         for (alert, state) in watch.alerts(&sample.queue) {
             if !state.phase.is_firing() || is_server_wide(alert) && at > 0 {
                 continue;
@@ -258,6 +264,11 @@ fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
             &[&s.queue, job_type],
             Some(at.timestamp() as f64),
         );
+    }
+    if let Some(queue) = watch.queue(&s.queue) {
+        for series in named_queues::series(s, &queue.alerts, &assessment.verdicts) {
+            page.put(series.name, &series.labels, series.value);
+        }
     }
     for (alert, state) in watch.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);

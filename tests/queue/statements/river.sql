@@ -488,13 +488,13 @@ select * from (
 ) one limit 1;
 
 -- first_jobs
-select case when length(f.id) <= 400 then f.id end as id, f.attempts,
+select case when length(f.id) <= 400 then f.id end as id, f.attempts, f.named_queue,
        date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
        false as has_put_off_job, extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
-  (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
+  (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8, left(coalesce((t.queue)::text, ''), 512) from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
    and (t.scheduled_at) >= now() - make_interval(secs => date_part('epoch', now()) - $1::float8) order by (t.scheduled_at) limit $2::int8)
-) f(id, due, attempts)
+) f(id, due, attempts, named_queue)
 order by f.due
 limit $2::int8;
 
