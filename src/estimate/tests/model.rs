@@ -1,10 +1,10 @@
 //! The real estimator and judge, on what they would read from the made-up queue.
 
-use std::fmt::Write;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::keys::taken_by_keys;
 use super::outages::{Miss, Outages, Read};
 use super::reads::at;
 use super::world::{Setting, World};
@@ -103,21 +103,31 @@ impl Watcher {
         self.changes = self.watch.observe(&sample, None);
         self.sample = sample;
         let verdict = self.watch.diagnose(&self.sample);
-        if let Some(transcript) = &mut self.transcript {
-            let pace = self.sample.activity.pace.as_ref().unwrap();
-            let times = [pace.last_progress, pace.only_restarts_since, pace.known_since]
-                .map(|at| Some(at?.timestamp_millis()));
-            let done = &self.sample.flow.done;
-            writeln!(
-                transcript,
-                "{} {verdict:?} {times:?} {:?} {:?}",
-                world.now,
-                done.current(),
-                done.quality()
-            )
-            .unwrap();
+        if self.transcript.is_some() {
+            let line = self.describe(world, &verdict);
+            self.transcript.get_or_insert_default().push_str(&line);
         }
         verdict
+    }
+
+    /// The time, the level, the firing alerts, the title, the jobs of the first row's keys, and the figures, with tabs between them.
+    fn describe(&self, world: &World, verdict: &Diagnosis) -> String {
+        let firing = self.watch.alerts("jobs").filter(|(_, state)| state.phase.is_firing());
+        let firing = Vec::from_iter(firing.map(|(alert, _)| alert.name));
+        let assessment = self.assessment();
+        let mut keys = Vec::new();
+        for taken in taken_by_keys(&assessment, world) {
+            if taken.row.is_same(&assessment.problems[0]) && !taken.jobs.is_empty() {
+                keys.push((taken.action, Vec::from_iter(taken.jobs.iter().map(|job| job.id))));
+            }
+        }
+        let pace = self.sample.activity.pace.as_ref().unwrap();
+        let times = [pace.last_progress, pace.only_restarts_since, pace.known_since]
+            .map(|at| Some(at?.timestamp_millis()));
+        let Diagnosis { level, headline, detail, .. } = verdict;
+        let done = &self.sample.flow.done;
+        let figures = format!("{detail} {times:?} {:?} {:?}", done.current(), done.quality());
+        format!("{}\t{level:?}\t{firing:?}\t{headline}\t{keys:?}\t{figures}\n", world.now)
     }
 
     /// A figure whose read has failed keeps its last value, as in the sampler.
