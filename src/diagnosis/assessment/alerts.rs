@@ -126,6 +126,11 @@ impl QueueAlerts {
         self.all().find(|(alert, _)| *alert == finding).map_or(Phase::Ok, |(_, state)| state.phase)
     }
 
+    /// Whether another named queue than this one is harmed, or was lately.
+    pub(super) fn has_other_queue_paged(&self, named_queue: Option<&str>) -> bool {
+        named_queue.is_some_and(|own| self.of_named_queues.names().into_iter().any(|name| name != own))
+    }
+
     /// Seconds until an alert ends, if its finding stays clear.
     pub(super) fn ends_in_s(&self, finding: &Finding, facts: Facts<'_>) -> f64 {
         let state = self.all().find(|(alert, _)| *alert == finding).map(|(_, state)| state);

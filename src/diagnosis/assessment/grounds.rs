@@ -14,6 +14,7 @@ use crate::diagnosis::rule::finding::{Finding, Verdict};
 use crate::diagnosis::rule::kind::Story;
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::ignored::without_ignored;
 use crate::diagnosis::state::series::Series;
 use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
 
@@ -34,13 +35,23 @@ impl Grounds<'_> {
             seconds: self.series.length(self.mono).as_secs_f64() - self.facts.age_s,
             past: self.series.past(),
         };
-        let found = onset::find(self.facts, finding, culprits, watched);
+        let found = without_ignored(self.facts, finding.name, |facts| {
+            onset::find(facts, finding, culprits, watched)
+        });
         let own = self.alerts.onsets.earliest(finding, culprits, found);
         if !tells_of_incident(finding, self.verdicts.of(finding)) {
             return own;
         }
         let known = self.alerts.onsets.of_incident.filter(|known| known.at < own.at);
-        let start = known.unwrap_or(own);
+        let mut start = known.unwrap_or(own);
+        // The alerts are the table's, and may have begun with the incident of another named queue.
+        if let Some(waiting) = &self.verdicts.of(finding).waiting
+            && self.alerts.has_other_queue_paged(waiting.named_queue.as_deref())
+            && let Some(of_queue) = Since::before(self.facts.sample.taken_at, waiting.seconds)
+            && of_queue.at > start.at
+        {
+            start = of_queue;
+        }
         // The first samples don't show yet that work goes on, and that the start is only a bound.
         Since { or_earlier: start.or_earlier || found.or_earlier, ..start }
     }

@@ -207,8 +207,12 @@ fn add_other_queues(facts: Facts<'_>, harm: &'static Finding, judged: &Judged, r
 /// The quiet rows. Nothing folds under them.
 pub(super) fn ignored_rows(grounds: Grounds<'_>) -> Vec<Problem> {
     let facts = grounds.facts;
-    let mut rows = Vec::new();
+    let mut rows: Vec<Problem> = Vec::new();
     for (finding, judged) in grounds.verdicts.ignored() {
+        // The findings about the same waiting jobs would all say the same.
+        if judged.waiting.is_some() && rows.iter().any(|row| row.summary.waiting == judged.waiting) {
+            continue;
+        }
         let is_open = grounds.verdicts.of(finding).verdict == Verdict::Bad;
         for row in of_finding(grounds, finding, judged.clone()) {
             let subject = &row.summary.subject;

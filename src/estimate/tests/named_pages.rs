@@ -38,6 +38,10 @@ impl Scene {
         self.table.queues[queue].workers = workers;
     }
 
+    fn minutes_since_start(&self) -> i64 {
+        (self.watcher.sample.taken_at - self.watcher.assessment().headline.since.unwrap().at).num_minutes()
+    }
+
     fn firing(&mut self, named_queue: &str, alert: &str) -> Option<f64> {
         let labels = format!("named_queue=\"{named_queue}\",alert=\"{alert}\",level=\"critical\"");
         self.value(&format!("pgwake_named_queue_alert_firing{{queue=\"jobs\",{labels}}}"))
@@ -92,6 +96,7 @@ fn a_second_queue_that_stops_has_its_own_series() {
     scene.set(MAIL, Workers::Work);
     assert_eq!(scene.run(10 * MINUTE), Level::Critical);
     assert_eq!(scene.watcher.paged_queues(), ["other"]);
+    assert!(scene.minutes_since_start() <= 17);
 }
 
 #[test]
@@ -143,9 +148,11 @@ fn the_line_for_dead_letters_silences_them_and_no_other_queue() {
     for _ in 0..20 {
         assert_eq!(scene.run(MINUTE), Level::Ok);
     }
+    assert_eq!(scene.watcher.assessment().problems.len(), 1);
     scene.set(MAIL, Workers::Gone);
     assert_eq!(scene.run(6 * MINUTE), Level::Critical);
     assert_eq!(scene.watcher.paged_queues(), ["mail"]);
+    assert!(scene.minutes_since_start() <= 6);
 }
 
 #[test]
