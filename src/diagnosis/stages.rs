@@ -4,11 +4,17 @@ use std::sync::Arc;
 
 use super::cause::{self, answer::Cause};
 use super::harm::Harms;
-use super::records::{self, record::Records};
+use super::records::{self, record::Records, waits::Waits};
 use super::state::facts::Facts;
 use super::state::memo::Memo;
 
 impl<'a> Facts<'a> {
+    /// The first part of the records. Unlike the rest, it doesn't change as the sample ages.
+    pub(in crate::diagnosis) fn waits(&self) -> Arc<Waits> {
+        let make = || Arc::new(records::waits::find(*self));
+        self.memo.map_or_else(make, |memo| memo.waits(make))
+    }
+
     pub(in crate::diagnosis) fn records(&self) -> Arc<Records> {
         let make = || Arc::new(records::make(*self));
         self.steady_memo().map_or_else(make, |memo| memo.records(make))

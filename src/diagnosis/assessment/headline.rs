@@ -231,7 +231,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {}", show(facts.trend.now.arrived), facts.done_text(done));
-    let has_backlog = *waiting >= LARGE_BACKLOG || facts.oldest() >= WAITS_S;
+    let has_backlog = *waiting >= LARGE_BACKLOG || facts.waits().longest_s >= WAITS_S;
     let end = if has_backlog { forecast(facts) } else { None };
     let mut parts = Vec::new();
     if has_backlog {
@@ -261,7 +261,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
         (unknown(detail), three_facts(facts))
     } else if health.awaits_a_start {
         (answer("waiting", Reason::TooYoung, "waiting", detail), facts.waiting())
-    } else if let Some(end) = end.filter(|_| facts.oldest() > facts.shortest_patience(None)) {
+    } else if let Some(end) = end.filter(|_| facts.waits().longest_s > facts.shortest_patience(None)) {
         let found = match empty_in_s(facts) <= Some(WORKED_OFF_WITHIN_S) {
             true => answer("catching-up", Reason::NothingFound, "catching up", detail),
             false => answer("healthy", Reason::NothingFound, "healthy", detail),

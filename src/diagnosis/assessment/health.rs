@@ -80,7 +80,7 @@ impl Health {
         let seems_to_move =
             facts.sample.survey.is_some() && facts.trend.now.done.is_some_and(|done| done > 0.0);
         Self {
-            awaits_a_start: facts.oldest() >= WAITS_S
+            awaits_a_start: facts.waits().longest_s >= WAITS_S
                 && !seems_to_move
                 && matches!(starts, Answer::TooEarly(_)),
             remarks: remarks(facts),
@@ -230,7 +230,7 @@ fn starts(facts: Facts<'_>) -> Answer {
         None => false,
     };
     match why_waiting_is_normal(facts) {
-        Some(why) if !has_started || facts.oldest() >= WAITS_S => Answer::Yes(why),
+        Some(why) if !has_started || facts.waits().longest_s >= WAITS_S => Answer::Yes(why),
         _ if has_started => Answer::Yes("workers take jobs".to_owned()),
         _ => Answer::TooEarly("no job was seen to start"),
     }
@@ -238,7 +238,7 @@ fn starts(facts: Facts<'_>) -> Answer {
 
 /// Why it's no problem that jobs wait and none finishes, by the queue's own past or the user's word.
 fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
-    if facts.starts_on_demand(facts.lateness().job_type) {
+    if facts.starts_on_demand(facts.waits().latest.job_type.as_deref()) {
         return Some("workers start on demand".to_owned());
     }
     let usual_runs = facts
@@ -250,7 +250,8 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         return (longest >= WAITS_S)
             .then(|| format!("{running} running, and such jobs take up to {}", age(longest)));
     }
-    let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
+    let still_s =
+        facts.quiet_s().map_or(facts.waits().longest_s, |quiet| quiet.min(facts.waits().longest_s));
     if let Some(pause) = facts.usual_pause()
         && pause >= WAITS_S
         && still_s <= pause + WAITS_S

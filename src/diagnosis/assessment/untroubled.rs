@@ -15,7 +15,7 @@ use crate::model::{Roster, Sample};
 pub(crate) fn is_untroubled(sample: &Sample, limits: &Thresholds) -> bool {
     let memo = Memo::with(Arc::new(Roster::of(sample)));
     let facts = Facts { memo: Some(&memo), ..Facts::new(sample, None, limits, 0.0) };
-    if facts.blind_spot().is_some() || facts.oldest() >= WAITS_S {
+    if facts.blind_spot().is_some() || facts.waits().longest_s >= WAITS_S {
         return false;
     }
     let verdicts = Verdicts::new(facts);

@@ -33,7 +33,7 @@ pub(super) fn growth(line: &Line<'_>) -> Option<Growth> {
         return Some(now);
     }
     let last = line.earlier?.growth?;
-    if now.jobs < SMALLEST_BACKLOG || line.waited_s().min(facts.oldest_free()) <= WAITS_S {
+    if now.jobs < SMALLEST_BACKLOG || line.waited_s().min(facts.waits().longest_free_s) <= WAITS_S {
         return None;
     }
     let shrinks = match facts.sample.counts.ready.exact_value() {
@@ -57,11 +57,11 @@ fn rates_of_table(facts: Facts<'_>) -> Option<InAndOut> {
 /// By the rates of the last seconds. The error says why that can't be told.
 pub(in crate::diagnosis) fn does_table_grow(facts: Facts<'_>) -> Result<bool, &'static str> {
     let s = facts.sample;
-    let late = facts.lateness();
+    let late = &facts.waits().latest;
     let usual = facts.usual_pause().unwrap_or(0.0);
-    let patience = facts.patience_of_latest(Some(usual)).max(facts.poll_patience(late.job_type));
+    let patience = facts.patience_of_latest(Some(usual)).max(facts.poll_patience(late.job_type.as_deref()));
     let are_few = s.counts.ready.exact_value().is_some_and(|jobs| *jobs < SMALLEST_BACKLOG);
-    if late.seconds.min(facts.oldest_free()) <= patience || are_few {
+    if late.seconds.min(facts.waits().longest_free_s) <= patience || are_few {
         return Ok(false);
     }
     if s.flow.done.is_bound() {

@@ -85,7 +85,11 @@ fn find_now(line: &Line<'_>) -> Option<InSlots> {
 fn longest_late_wait_s(line: &Line<'_>) -> Option<f64> {
     let facts = line.facts;
     for of in &line.types {
-        let waited_s = facts.wait_of(of).min(facts.oldest_free());
+        let waited_s = facts
+            .waits()
+            .of_type(&of.job_type)
+            .map_or(0.0, |wait| wait.seconds)
+            .min(facts.waits().longest_free_s);
         if waited_s > facts.wait_limit(Some(&of.job_type)) && facts.why_unserved(&of.job_type).is_none() {
             return Some(waited_s);
         }
@@ -149,8 +153,11 @@ fn is_only_a_flood(line: &Line<'_>, found: &InSlots) -> bool {
     let Some(largest) = backlog::largest_type(line) else { return false };
     let is_largest = largest.job_type == found.job_type;
     // If the type's own jobs have waited about as long as the largest type's, it keeps getting slots, and the other is its victim.
-    let is_late =
-        |of: &&TypeCount| of.job_type == found.job_type && facts.wait_of(of) * 2.0 > facts.wait_of(largest);
+    let is_late = |of: &&TypeCount| {
+        of.job_type == found.job_type
+            && facts.waits().of_type(&of.job_type).map_or(0.0, |wait| wait.seconds) * 2.0
+                > facts.waits().of_type(&largest.job_type).map_or(0.0, |wait| wait.seconds)
+    };
     if found.usual_s.is_some() || !is_largest && line.types.iter().any(is_late) {
         return false;
     }

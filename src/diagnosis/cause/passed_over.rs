@@ -45,7 +45,7 @@ pub(super) fn does_queue_stand(line: &Line<'_>, passed_over: Option<&PassedOver>
     }
     let is_idle = record.running == 0
         && record.without_success_s() > record.wait_limit_s
-        && waited_s.min(facts.oldest_free()) > record.wait_limit_s;
+        && waited_s.min(facts.waits().longest_free_s) > record.wait_limit_s;
     if !is_idle && line.ruling.stopped_s.is_none()
         || !line.types.iter().any(|of| waits_for_worker(facts, of))
     {
@@ -86,7 +86,7 @@ pub(in crate::diagnosis) fn waits_for_worker(facts: Facts<'_>, of: &TypeCount) -
     let since_s = facts.backlog.map_or(0.0, |backlog| facts.ago_s(backlog.taken_at));
     let first = facts.sample.vitals.oldest_ready.current();
     first.is_none_or(|first| first.is_some_and(|age| age + SAME_AGE_S >= oldest(of) + since_s))
-        && (facts.leftover_jobs().is_empty() || oldest(of) <= facts.oldest() + SAME_AGE_S)
+        && (facts.leftover_jobs().is_empty() || oldest(of) <= facts.waits().longest_s + SAME_AGE_S)
         && !keeps_failing_in_line(facts, of)
 }
 
@@ -97,7 +97,7 @@ fn oldest(of: &TypeCount) -> f64 {
 /// The evidence that workers leave the jobs of this type alone.
 pub(in crate::diagnosis) fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
     let job_type = of.job_type.as_str();
-    let waited = facts.wait_of(of);
+    let waited = facts.waits().of_type(&of.job_type).map_or(0.0, |wait| wait.seconds);
     if waited <= facts.shortest_patience(Some(job_type)) || is_running(facts, job_type) {
         return None;
     }
@@ -213,10 +213,13 @@ pub(in crate::diagnosis) fn standing_queue<'n>(
 pub(in crate::diagnosis) fn is_passed_over_alone(facts: Facts<'_>, of: &TypeCount) -> bool {
     let patience_s = facts.shortest_patience(None);
     let is_other = |job_type: &str| job_type != of.job_type;
-    if facts.ready_types().any(|other| is_other(&other.job_type) && facts.wait_of(other) > patience_s) {
+    if facts.ready_types().any(|other| {
+        is_other(&other.job_type)
+            && facts.waits().of_type(&other.job_type).map_or(0.0, |wait| wait.seconds) > patience_s
+    }) {
         return false;
     }
-    let waited_s = facts.wait_of(of) - WAITS_S;
+    let waited_s = oldest(of) - WAITS_S;
     facts.records().table.last_success_s.is_some_and(|ago_s| ago_s < waited_s)
         && !has_started_within(facts, &of.job_type, waited_s)
         && types_that_ran(facts).any(|other| is_other(other) && has_started_within(facts, other, waited_s))

@@ -10,8 +10,8 @@ use crate::diagnosis::state::jobs::row_locks::may_be_lease;
 use crate::model::RowLocker;
 
 pub(in crate::diagnosis) fn hung_relay(facts: Facts<'_>) -> Option<&RowLocker> {
-    let limit_s = facts.lateness().limit_s;
-    if !facts.is_any_late() || facts.quiet_s().is_some_and(|quiet_s| quiet_s <= limit_s) {
+    let limit_s = facts.waits().latest.limit_s;
+    if !facts.waits().latest.is_late() || facts.quiet_s().is_some_and(|quiet_s| quiet_s <= limit_s) {
         return None;
     }
     let holds_jobs =

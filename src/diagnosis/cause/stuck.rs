@@ -17,11 +17,12 @@ pub(in crate::diagnosis) fn is_owed_for(
     worst: Option<&Cause>,
     abandoned: &[&Lease],
 ) -> bool {
-    let is_nothing_else_owed = facts.harms().has(Harm::Stopped) && !facts.is_any_late();
+    let is_nothing_else_owed = facts.harms().has(Harm::Stopped) && !facts.waits().latest.is_late();
     let queue = &facts.records().table;
     let do_others_succeed = queue.last_success_s.is_some_and(|seconds| seconds <= queue.wait_limit_s);
-    let fill_limit_of_type =
-        facts.is_any_late() && do_others_succeed && are_all_of_latest_type(facts, worst, abandoned);
+    let fill_limit_of_type = facts.waits().latest.is_late()
+        && do_others_succeed
+        && are_all_of_latest_type(facts, worst, abandoned);
     is_nothing_else_owed || fill_limit_of_type || hold_what_others_need(facts, abandoned)
 }
 
@@ -33,10 +34,12 @@ pub(in crate::diagnosis) fn is_held_up_by(
     long: &[&Lease],
 ) -> bool {
     let are_many = long.len() >= MANY_STUCK;
-    let is_nothing_else_owed = are_many && facts.harms().has(Harm::Stopped) && !facts.is_any_late();
-    let is_worker_there = facts.has_active_worker() || unusual_pause(facts, facts.oldest_free()).is_none();
+    let is_nothing_else_owed =
+        are_many && facts.harms().has(Harm::Stopped) && !facts.waits().latest.is_late();
+    let is_worker_there =
+        facts.has_active_worker() || unusual_pause(facts, facts.waits().longest_free_s).is_none();
     let fill_all_places =
-        facts.is_any_late() && is_worker_there && are_all_of_latest_type(facts, worst, long);
+        facts.waits().latest.is_late() && is_worker_there && are_all_of_latest_type(facts, worst, long);
     is_nothing_else_owed || fill_all_places || hold_what_others_need(facts, long)
 }
 
@@ -53,5 +56,7 @@ fn hold_what_others_need(facts: Facts<'_>, stuck: &[&Lease]) -> bool {
     let Some(held) = facts.sample.activity.held_back.current() else { return false };
     let is_holder = |id: &String| stuck.iter().any(|lease| lease.id == *id);
     let are_in_the_way = held.blocked.iter().any(|group| group.by.job.as_ref().is_some_and(is_holder));
-    are_in_the_way && facts.is_any_late() && facts.oldest_free() <= facts.lateness().limit_s
+    are_in_the_way
+        && facts.waits().latest.is_late()
+        && facts.waits().longest_free_s <= facts.waits().latest.limit_s
 }

@@ -41,7 +41,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         facts.waiting()
     );
     let judged = Judged::bad(age(slow.seconds))
-        .pending_until(facts.is_any_late() || reported.verdict == Verdict::Bad)
+        .pending_until(facts.waits().latest.is_late() || reported.verdict == Verdict::Bad)
         .blaming([Culprit::Session(slow.pid)])
         .blaming(blocker)
         .because(detail);

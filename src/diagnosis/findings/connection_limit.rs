@@ -34,7 +34,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     // A pool may fill the limit of its role or database all day, so such a limit is no problem without a symptom.
     let mut symptoms = FINDINGS.iter().filter(|finding| finding.may_be_lockout);
-    let stands_still = limit.of == LimitOf::Server && facts.oldest() >= WAITS_S && facts.is_idle();
+    let stands_still = limit.of == LimitOf::Server && facts.waits().longest_s >= WAITS_S && facts.is_idle();
     let has_stalled = stands_still || symptoms.any(|finding| finding.judge(facts).verdict == Verdict::Bad);
     Judged::bad_if(has_stalled && !facts.is_blocked(), format!("{} of {}", limit.used, limit.limit))
         .because(format!("{} · workers can't connect · {}", describe_limit(limit), facts.waiting()))

@@ -52,7 +52,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if found.len() > 1 {
         judged.detail += &format!(" · and {}", counted(found.len() as u64 - 1, "other type"));
     }
-    if facts.oldest() > 0.0 {
+    if facts.waits().longest_s > 0.0 {
         judged.detail += &format!(" · {}", facts.waiting());
     }
     if are_all_over(facts) {
@@ -102,7 +102,10 @@ fn is_why_work_has_stopped(facts: Facts<'_>) -> bool {
 fn are_late_jobs_failing(facts: Facts<'_>) -> bool {
     let mut late = facts
         .ready_types()
-        .filter(|of| facts.wait_of(of) > facts.wait_limit(Some(&of.job_type)))
+        .filter(|of| {
+            facts.waits().of_type(&of.job_type).map_or(0.0, |wait| wait.seconds)
+                > facts.wait_limit(Some(&of.job_type))
+        })
         .peekable();
     late.peek().is_some() && late.all(|of| keeps_failing_in_line(facts, of))
 }

@@ -40,7 +40,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return with_backlog(facts, judged, None);
     }
     // Once a job is late, that's the finding.
-    if !facts.is_any_late() && has_long_backlog(facts) {
+    if !facts.waits().latest.is_late() && has_long_backlog(facts) {
         let judged = Judged { title: Some("a long backlog"), ..Judged::bad(facts.waiting()) };
         return with_backlog(facts, judged.pending_until(false), None);
     }
@@ -53,7 +53,7 @@ fn has_long_backlog(facts: Facts<'_>) -> bool {
     let Some(done) = facts.trend.now.done.filter(|done| *done > 0.0) else { return false };
     let mut seconds = jobs as f64 / done;
     // Many jobs that each wait only a moment are no backlog, however slowly their number falls.
-    if facts.oldest() > facts.shortest_patience(None) {
+    if facts.waits().longest_s > facts.shortest_patience(None) {
         seconds = seconds.max(empty_in_s(facts).unwrap_or(0.0));
     }
     let main_type = facts.ready_types().find(|of| of.jobs * 2 > jobs && !of.job_type.is_empty());

@@ -61,7 +61,7 @@ fn judge_watched_runs(facts: Facts<'_>) -> Option<Judged> {
     let job = facts.retaken_job()?;
     let kind = if job.job_type.is_empty() { String::new() } else { format!(" ({})", job.job_type) };
     let judged = Judged::bad(counted(1, "job"))
-        .pending_until(facts.is_any_late())
+        .pending_until(facts.waits().latest.is_late())
         .blaming([Culprit::Type(job.job_type.clone())])
         .about(JobMatch::with_ids(vec![job.id.clone()]));
     let seen = match job.has_lease {

@@ -76,7 +76,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         others => format!(" · and {}", s.quality_of_leases().counted(others as u64, "other job")),
     };
     let is_beyond_limit = long.iter().any(|(_, run)| !matches!(run.limit.basis, Basis::OwnPast { .. }));
-    let is_ripe = is_beyond_limit || run.seconds >= STOPPED_AFTER_S || facts.is_any_late();
+    let is_ripe = is_beyond_limit || run.seconds >= STOPPED_AFTER_S || facts.waits().latest.is_late();
     let mut judged =
         Judged::bad(s.quality_of_leases().counted(long.len() as u64, "job")).pending_until(is_ripe);
     judged.case.ripe_in_s = Some((STOPPED_AFTER_S - run.seconds).ceil() as u64);
@@ -106,7 +106,7 @@ fn with_cause(facts: Facts<'_>, judged: Judged, long: &[&Lease]) -> Judged {
     let roster = facts.roster();
     let is_of_type =
         |lease: &&Lease| lease.job_type == long[0].job_type && !roster.of_lease(lease).is_in_doubt();
-    let is_blamed = facts.oldest() <= facts.shortest_patience(None) && long.iter().all(is_of_type);
+    let is_blamed = facts.waits().longest_s <= facts.shortest_patience(None) && long.iter().all(is_of_type);
     let judged = judged.blaming(is_blamed.then(|| Culprit::Type(long[0].job_type.clone())));
     super::as_cause_if(stuck::is_held_up_by(facts, causes.first(), long), judged)
 }

@@ -61,7 +61,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .blaming(culprits)
         .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)));
     // It doesn't explain why jobs without a key are late.
-    super::as_cause_if(facts.oldest_free() <= facts.lateness().limit_s, judged)
+    super::as_cause_if(facts.waits().longest_free_s <= facts.waits().latest.limit_s, judged)
 }
 
 /// The remedies are for the holders of the keys. One that may be alive is never released together with dead ones.
@@ -155,7 +155,7 @@ fn is_very_late(facts: Facts<'_>, group: &Blocked) -> bool {
 
 /// How long a job without a past may hold a key. It has longer in a queue whose whole past is unknown.
 fn unknown_after(facts: Facts<'_>) -> f64 {
-    if facts.usual_pause().is_some() { facts.patience(None, None) } else { facts.lateness().limit_s }
+    if facts.usual_pause().is_some() { facts.patience(None, None) } else { facts.waits().latest.limit_s }
 }
 
 pub(in crate::diagnosis) fn is_dead(facts: Facts<'_>, by: &Obstacle) -> bool {

@@ -41,7 +41,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let first = facts.expired_leases().filter_map(|l| l.expires).min();
     let overdue = first.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
     // Ready jobs and expired leases share one claim order, so a lease behind older jobs is just waiting its turn.
-    let is_claimed_soon = overdue <= facts.fallback_s || facts.oldest() > overdue;
+    let is_claimed_soon = overdue <= facts.fallback_s || facts.waits().longest_s > overdue;
     let is_by_claim = facts.rescuer() == Some(Rescuer::Claim);
     let is_freed_soon =
         facts.rescuer() == Some(Rescuer::Maintenance) && overdue <= facts.shortest_patience(None);

@@ -72,7 +72,7 @@ fn judge(facts: Facts<'_>) -> Judged {
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
         // While other jobs are late, too, this type is one of the victims, unless it waits alone.
-        if title.is_some() || !facts.is_any_late() || is_one_type_late(facts) {
+        if title.is_some() || !facts.waits().latest.is_late() || is_one_type_late(facts) {
             culprits.extend(culprit);
         }
     }
@@ -107,7 +107,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 /// Newer jobs of such a type wait, too, until the next job of another overtakes them.
 fn is_one_type_late(facts: Facts<'_>) -> bool {
-    facts.is_any_late() && facts.ready_types().any(|of| is_passed_over_alone(facts, of))
+    facts.waits().latest.is_late() && facts.ready_types().any(|of| is_passed_over_alone(facts, of))
 }
 
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
@@ -117,8 +117,9 @@ fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
 
 /// The types whose oldest job is a leftover, and that should have a worker all the time.
 fn types_left_behind(facts: Facts<'_>) -> Vec<&TypeCount> {
-    let is_left =
-        |of: &&TypeCount| facts.wait_of(of) > facts.oldest().max(facts.wait_limit(Some(&of.job_type)));
+    let is_left = |of: &&TypeCount| {
+        of.edge.unwrap_or(0.0) > facts.waits().longest_s.max(facts.wait_limit(Some(&of.job_type)))
+    };
     facts.ready_types().filter(is_left).filter(|of| !facts.starts_on_demand(Some(&of.job_type))).collect()
 }
 
@@ -132,7 +133,7 @@ fn why_unserved(facts: Facts<'_>) -> Option<String> {
 /// For workers that don't say what they serve.
 fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
     for of in types_left_behind(facts) {
-        let Some(queue) = standing_queue(facts, &of.job_type, facts.wait_of(of)) else { continue };
+        let Some(queue) = standing_queue(facts, &of.job_type, of.edge.unwrap_or(0.0)) else { continue };
         let is_served = is_served(facts, &of.job_type)
             || facts.leases().iter().any(|lease| lease.named_queue.as_deref() == Some(queue));
         if !is_served {

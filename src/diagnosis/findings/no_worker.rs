@@ -77,8 +77,8 @@ fn find_absence(facts: Facts<'_>) -> Judged {
     if held.is_some_and(|held| held.unclaimable.iter().map(|group| group.jobs).sum::<u64>() >= due) {
         return Judged::good("nothing due that a worker could claim");
     }
-    let late = facts.lateness();
-    if facts.starts_on_demand(late.job_type) && late.seconds <= late.limit_s {
+    let late = &facts.waits().latest;
+    if facts.starts_on_demand(late.job_type.as_deref()) && late.seconds <= late.limit_s {
         return Judged::good("workers start on demand");
     }
     let figure = format!("{} due", count(due));

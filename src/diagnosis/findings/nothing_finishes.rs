@@ -46,7 +46,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     let is_done_seen = s.flow.done.current().is_some_and(|done| *done > 0.0);
     let pile = piles_up(facts);
     let is_expected = pile.is_none() && leases.iter().any(|lease| is_expected_run(facts, lease));
-    let still = pile.or_else(|| unusual_pause(facts, facts.oldest_free()));
+    let still = pile.or_else(|| unusual_pause(facts, facts.waits().longest_free_s));
     let Some(still) = still.filter(|still| still.seconds >= shortest_long_run(facts)) else {
         return Judged::good(figure);
     };
@@ -64,7 +64,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     let departure = facts.about_missing_workers();
     let title = departure.is_some().then_some("the workers have probably gone");
     let departure = departure.map_or_else(String::new, |text| format!("{text} · {START_WORKERS} · "));
-    let is_ripe = facts.is_any_late() || still.seconds > STOPPED_AFTER_S;
+    let is_ripe = facts.waits().latest.is_late() || still.seconds > STOPPED_AFTER_S;
     let restart = restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe);
     let restart = restart.map_or_else(String::new, |advice| format!("{advice} · "));
     let judged = Judged { title, ..Judged::bad(figure.clone()) }.pending_until(is_ripe).because(format!(

@@ -31,14 +31,16 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
-    let oldest = s.vitals.oldest_ready.map(|seconds| seconds.map(|_| facts.oldest()));
+    let oldest = s.vitals.oldest_ready.map(|seconds| seconds.map(|_| facts.waits().longest_s));
     let mut judged = Judged::above(&oldest, facts.thresholds().oldest_ready_s, age);
     if judged.verdict == Verdict::Good && late_restart_s(facts, facts.leases()).is_some() {
         judged.verdict = Verdict::Near;
     }
-    let late = facts.lateness();
+    let late = &facts.waits().latest;
     let of_type = late
         .job_type
+        .as_ref()
+        .filter(|_| facts.has_type_limits())
         .map(|name| format!("{name} has waited {}, limit {}", age(late.seconds), age(late.limit_s)));
     with_backlog(facts, judged.advising(facts.on_demand_advice()), of_type)
 }

@@ -140,7 +140,7 @@ fn may_be_claim(facts: Facts<'_>, locker: &RowLocker) -> bool {
 /// A worker's row lock is normal for a while, if other jobs get done or none is late.
 fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
     let others_end = facts.quiet_s().is_some_and(|quiet| quiet <= facts.shortest_patience(None));
-    let is_none_late = facts.rows_at_work() > 0 && !facts.is_any_late();
+    let is_none_late = facts.rows_at_work() > 0 && !facts.waits().latest.is_late();
     locker.is_own_job()
         || is_in_time(facts, locker) && (others_end || is_none_late || facts.retaken_job().is_some())
 }

@@ -44,7 +44,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .because(format!("{} · {jobs} up to {late} late", about_mover(facts)))
         .pending_until(overdue.longest_s > facts.wait_limit(None));
     let does_harm = facts.harms().has(Harm::Stopped) || facts.harms().has(Harm::VeryLate);
-    super::as_cause_if(!facts.is_any_late() && does_harm, judged)
+    super::as_cause_if(!facts.waits().latest.is_late() && does_harm, judged)
 }
 
 /// In some libraries, "run now" only sets the time, and the job waits for the same process as before.

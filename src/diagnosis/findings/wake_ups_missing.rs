@@ -46,8 +46,9 @@ fn job_without_wake_up(facts: Facts<'_>) -> Option<&UnheardJob> {
     let job = facts.sample.activity.pace.as_ref()?.unheard_job.as_ref()?;
     let back_s = (facts.sample.taken_at - job.listener_back_at).as_seconds_f64();
     // Any other late job is a larger fault, which this doesn't explain.
-    let is_passed_over = job.is_overtaken && !facts.is_any_late();
-    let is_first = facts.oldest() <= (facts.sample.taken_at - job.due).as_seconds_f64() + SAME_AGE_S;
+    let is_passed_over = job.is_overtaken && !facts.waits().latest.is_late();
+    let is_first =
+        facts.waits().longest_s <= (facts.sample.taken_at - job.due).as_seconds_f64() + SAME_AGE_S;
     // A later job has had its wake-up. If that starts nothing either, a lost one isn't the cause.
     let is_idle = is_first
         && !job.has_line_grown
@@ -70,7 +71,7 @@ fn judge_chain(facts: Facts<'_>) -> Judged {
         WakeUps::Unheard { why } => {
             let title = Some("the worker probably doesn't listen");
             return Judged { title, ..Judged::bad(Break::Unanswered.sign()) }
-                .pending_until(facts.is_any_late())
+                .pending_until(facts.waits().latest.is_late())
                 .because(format!("{why} · {}", facts.waiting()));
         }
         WakeUps::Counted(shares) => shares,

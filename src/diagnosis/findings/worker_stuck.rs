@@ -38,7 +38,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         facts.sample.holders.current().is_none_or(|all| all.iter().any(|h| h.name == w.name))
     };
     let may_claim = |w: &WorkerRow| w.budget != BudgetState::Waiting && !is_busy(w);
-    if facts.oldest() <= longest || facts.is_blocked() {
+    if facts.waits().longest_s <= longest || facts.is_blocked() {
         return Judged::good("none");
     }
     // If nothing is running, a healthy worker for all job types would have claimed the oldest job in its last scan.

@@ -197,7 +197,7 @@ impl<'a> LeaseJudge<'a> {
             return Some(LongRun { seconds, dated_by, limit, is_worker_alive, lacks_heartbeat });
         }
         // Behind a backlog, an old job may have started just now.
-        let has_backlog = self.facts.oldest() > self.facts.limits.oldest_ready_s;
+        let has_backlog = self.facts.waits().longest_s > self.facts.limits.oldest_ready_s;
         if lease.since.is_some() || lease.run.is_start_seen || has_backlog {
             return None;
         }

@@ -6,29 +6,23 @@ use chrono::{DateTime, Utc};
 
 use super::failures::with_failures;
 use super::long_runs::{self, LongRun};
+use super::queues::{Queues, Waiting};
 use super::record::{Debt, Owed, Records, Wait, WorkRecord};
 use super::stuck::{Running, late_restart_s, owe_for_leases};
-use super::waits::{self, Waiting, Waits};
+use super::waits::Waits;
 use crate::diagnosis::leases::standing::LeaseJudge;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::deaths::{death_share, failed_runs_in_a_row, spread_deaths};
-use crate::model::constants::{
-    FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, TYPES_ARE_OLD_S,
-};
-use crate::model::{Deaths, Lease, Pace, Proof, QueuePace, Served};
+use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S};
+use crate::model::{Deaths, Lease, Pace, Proof, QueuePace};
 
 pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
-    let why_unread = why_queues_are_unread(facts);
-    let served = if why_unread.is_some() { Served::Table } else { facts.sample.ways.workers_serve };
+    let Queues { served, why_unread, all: queues } = Queues::find(facts);
     let mut leases: BTreeMap<&str, Vec<&Lease>> = BTreeMap::new();
     for lease in facts.leases() {
         leases.entry(lease.served_as(served).unwrap_or("")).or_default().push(lease);
     }
-    let mut queues = waiting_by_queue(facts, served, leases.keys().copied());
-    if why_unread.is_some() {
-        queues.clear();
-    }
-    let waits = waits::find(facts, &queues);
+    let waits = facts.waits();
     let long_runs = long_runs::find(facts);
     let mut judge = LeaseJudge::new(facts);
     let table = of_table(facts, &waits, &long_runs, &mut judge);
@@ -75,46 +69,6 @@ pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
         table,
         named_queues,
     }
-}
-
-/// `None` if the table is one queue, or if its waiting jobs were read by type lately.
-fn why_queues_are_unread(facts: Facts<'_>) -> Option<String> {
-    if facts.sample.ways.workers_serve.is_table() {
-        return None;
-    }
-    let ready = facts.backlog.map(|backlog| &backlog.ready);
-    let is_fresh = ready
-        .is_some_and(|it| it.is_current() && it.at().is_some_and(|at| facts.ago_s(at) <= TYPES_ARE_OLD_S));
-    (!is_fresh).then(|| "the waiting jobs of each named queue weren't read lately".to_owned())
-}
-
-/// `running` are the named queues that have leases. A table that is one queue has the empty name.
-fn waiting_by_queue<'a>(
-    facts: Facts<'a>,
-    served: Served,
-    running: impl Iterator<Item = &'a str>,
-) -> BTreeMap<&'a str, Waiting<'a>> {
-    let mut queues: BTreeMap<&str, Waiting<'_>> = BTreeMap::new();
-    for of in facts.ready_types() {
-        queues.entry(of.served_as(served).unwrap_or("")).or_default().types.push(of);
-    }
-    if served.is_table() {
-        return queues;
-    }
-    let activity = &facts.sample.activity;
-    let failing = activity.last_jobs.current().into_iter().flat_map(|last| last.named_queues.keys());
-    for name in running.chain(failing.map(String::as_str)) {
-        queues.entry(name).or_default();
-    }
-    for pace in &activity.named_queues {
-        if let Some(queue) = queues.get_mut(pace.name.as_str()) {
-            queue.pace = Some(pace);
-        }
-    }
-    for (place, queue) in queues.values_mut().enumerate() {
-        queue.place = Some(place);
-    }
-    queues
 }
 
 fn of_table<'a>(

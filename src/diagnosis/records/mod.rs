@@ -9,9 +9,10 @@
 mod failures;
 mod long_runs;
 mod make;
+mod queues;
 pub(crate) mod record;
 mod stuck;
-mod waits;
+pub(in crate::diagnosis) mod waits;
 
 pub(in crate::diagnosis) use make::make;
 pub(in crate::diagnosis) use stuck::late_restart_s;

@@ -5,32 +5,30 @@
 //! is then unknown, unless it's the first in the table's line, or a watcher saw it join.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use chrono::TimeDelta;
 
 use super::long_runs::is_long;
+use super::queues::{Queues, Waiting};
 use super::record::Wait;
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::jobs::leftovers::are_jobs_held_back;
+use crate::diagnosis::state::jobs::leftovers::{are_jobs_held_back, first_in_line_s};
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS, SAME_AGE_S, STOPPED_AFTER_S, WAITS_S};
-use crate::model::{Pace, QueuePace, TypeCount};
+use crate::model::{Pace, TypeCount};
 
-/// The types that wait in one named queue, or in a table that is one queue.
-#[derive(Default)]
-pub(super) struct Waiting<'a> {
-    pub types: Vec<&'a TypeCount>,
-    pub pace: Option<&'a QueuePace>,
-    /// Of its record.
-    pub place: Option<usize>,
-}
-
-#[derive(Default)]
-pub(super) struct Waits {
+/// The only answer to how long jobs have waited. The rest of the records builds on it.
+#[derive(Debug, Default)]
+pub(in crate::diagnosis) struct Waits {
     /// The one that's furthest beyond its limit comes first.
     pub all: Vec<Wait>,
+    /// The first of those that's of ready jobs. Without any, it has no seconds, and the table's limit.
+    pub latest: Wait,
+    /// Of the ready jobs. It proves no absence: see [`Facts::blind_spot`].
+    pub longest_s: f64,
+    /// The same without the jobs that are blocked or unclaimable.
+    pub longest_free_s: f64,
     /// The places of the named queues that have a leftover.
-    pub with_leftovers: Vec<Option<usize>>,
+    pub(super) with_leftovers: Vec<Option<usize>>,
 }
 
 /// A type whose oldest row says nothing about its wait.
@@ -40,12 +38,28 @@ struct Hidden<'a> {
     queue: &'a Waiting<'a>,
 }
 
-pub(super) fn find(facts: Facts<'_>, queues: &BTreeMap<&str, Waiting<'_>>) -> Waits {
+pub(in crate::diagnosis) fn find(facts: Facts<'_>) -> Waits {
+    let mut waits = of_types(facts);
+    let ready = waits.all.iter().filter(|wait| !wait.is_overdue);
+    let none = Wait { limit_s: facts.wait_limit(None), ..Wait::default() };
+    waits.latest = ready.clone().next().cloned().unwrap_or(none);
+    waits.longest_s = ready.map(|wait| wait.seconds).fold(0.0, f64::max);
+    waits.longest_free_s = match facts.sample.activity.held_back.current() {
+        Some(held) if !(held.blocked.is_empty() && held.unclaimable.is_empty()) => {
+            held.oldest_free_s.map_or(0.0, |free_s| free_s.min(waits.longest_s))
+        }
+        _ => waits.longest_s,
+    };
+    waits
+}
+
+fn of_types(facts: Facts<'_>) -> Waits {
+    let queues = Queues::find(facts).all;
     let mut waits = Waits::default();
     if !facts.sample.vitals.oldest_ready.is_current() {
         return waits;
     }
-    let first_s = facts.oldest();
+    let first_s = first_in_line_s(facts);
     let read_ago_s = facts.backlog.map_or(0.0, |backlog| facts.ago_s(backlog.taken_at).max(0.0));
     let has_leftovers = !facts.leftover_jobs().is_empty();
     let mut is_first_found = false;
@@ -63,7 +77,7 @@ pub(super) fn find(facts: Facts<'_>, queues: &BTreeMap<&str, Waiting<'_>>) -> Wa
                 hidden.push(Hidden { of, queue });
             } else {
                 is_first_found |= is_first;
-                waits.add(facts, of, queue, if is_first { first_s } else { waited_s });
+                waits.add(facts, of, queue, if is_first { first_s } else { waited_s.min(first_s) });
             }
         }
         if has_leftovers && !hidden.is_empty() {
@@ -102,7 +116,7 @@ fn mark_leftovers(facts: Facts<'_>, queue: &Waiting<'_>, waits: &mut [Wait]) {
         && last_work.is_some_and(|at| facts.ago_s(at) <= STOPPED_AFTER_S);
     // The line has judged its first job, unless a pause kept it from being read.
     let is_out_of_sight =
-        |wait: &Wait| wait.seconds + WAITS_S < facts.oldest() || !facts.pauses().is_empty();
+        |wait: &Wait| wait.seconds + WAITS_S < first_in_line_s(facts) || !facts.pauses().is_empty();
     let is_left_behind = |wait: &Wait| {
         let waited = TimeDelta::milliseconds((wait.seconds * 1e3) as i64);
         wait.is_late()
@@ -117,6 +131,10 @@ fn mark_leftovers(facts: Facts<'_>, queue: &Waiting<'_>, waits: &mut [Wait]) {
 }
 
 impl Waits {
+    pub(in crate::diagnosis) fn of_type(&self, job_type: &str) -> Option<&Wait> {
+        self.all.iter().find(|wait| wait.job_type.as_deref() == Some(job_type))
+    }
+
     fn add(&mut self, facts: Facts<'_>, of: &TypeCount, queue: &Waiting<'_>, seconds: f64) {
         let limit_s = facts.wait_limit(Some(&of.job_type));
         let seconds = since_resume_s(facts, &of.job_type, seconds);

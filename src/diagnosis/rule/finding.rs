@@ -483,9 +483,9 @@ impl Judged {
     /// It's pending until a job is late.
     #[must_use]
     pub(in crate::diagnosis) fn pending_until_late(mut self, facts: Facts<'_>) -> Self {
-        let late = facts.lateness();
+        let late = &facts.waits().latest;
         self.case.ripe_in_s = time_until_late(facts.quiet_s(), late.seconds, late.limit_s);
-        self.pending_until(facts.is_any_late())
+        self.pending_until(facts.waits().latest.is_late())
     }
 
     /// `warns in 40s`, for a finding that's pending.

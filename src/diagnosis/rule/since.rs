@@ -59,12 +59,12 @@ impl Clues<'_> {
 
     /// Seconds that the oldest ready job has waited, if there is one.
     pub(in crate::diagnosis) fn waited_s(&self) -> Option<f64> {
-        Some(self.facts.oldest()).filter(|oldest| *oldest > 0.0)
+        Some(self.facts.waits().longest_s).filter(|oldest| *oldest > 0.0)
     }
 
     /// When the last job started or ended, or else when the first of the waiting ones became due.
     pub(in crate::diagnosis) fn standstill_start(&self) -> Option<Since> {
-        self.quiet_for(Some(self.facts.oldest_free()))
+        self.quiet_for(Some(self.facts.waits().longest_free_s))
     }
 
     /// When jobs began to pile up. If work went on, the backlog may be far older than its oldest job.

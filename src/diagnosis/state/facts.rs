@@ -123,9 +123,11 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn waiting(&self) -> String {
         let Some(oldest) = self.about_oldest() else { return self.about_ready() };
         let mut text = format!("{}, {oldest}", self.about_ready());
-        let late = self.lateness();
-        if let Some(name) =
-            late.job_type.filter(|_| late.seconds > late.limit_s && late.seconds * 2.0 < self.oldest())
+        let late = &self.waits().latest;
+        if let Some(name) = late
+            .job_type
+            .as_ref()
+            .filter(|_| late.seconds > late.limit_s && late.seconds * 2.0 < self.waits().longest_s)
         {
             text += &format!(" · {name} has waited {}, limit {}", age(late.seconds), age(late.limit_s));
         }
@@ -138,7 +140,8 @@ impl<'a> Facts<'a> {
 
     pub(in crate::diagnosis) fn about_oldest(&self) -> Option<String> {
         let mark = self.sample.vitals.oldest_ready.quality().mark();
-        (self.oldest() > 0.0).then(|| format!("the oldest for {mark}{}", age(self.oldest())))
+        (self.waits().longest_s > 0.0)
+            .then(|| format!("the oldest for {mark}{}", age(self.waits().longest_s)))
     }
 
     /// `12/s done`, `≥12/s done`, `12/s done 40s ago` or `— done`.

@@ -2,25 +2,8 @@
 
 use super::facts::Facts;
 use crate::config::Thresholds;
-use crate::model::constants::{
-    FAR_LONGER, RECORDED_RUNS, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S,
-};
+use crate::model::constants::{FAR_LONGER, RECORDED_RUNS, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT};
 use crate::model::{ByType, Lease, TypeCount};
-
-/// The wait that's closest to its limit, or furthest beyond it.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::diagnosis) struct Lateness<'a> {
-    pub seconds: f64,
-    pub limit_s: f64,
-    /// `None` unless types have limits of their own.
-    pub job_type: Option<&'a str>,
-}
-
-impl Lateness<'_> {
-    pub(super) fn share(&self) -> f64 {
-        self.seconds / self.limit_s
-    }
-}
 
 impl<'a> Facts<'a> {
     /// How long a due job of this type may wait, or one of any type.
@@ -33,38 +16,14 @@ impl<'a> Facts<'a> {
         self.sample.ways.limits.iter().any(|limits| limits.job_type.is_some())
     }
 
-    pub(in crate::diagnosis) fn lateness(&self) -> Lateness<'a> {
-        let whole = Lateness { seconds: self.oldest(), limit_s: self.wait_limit(None), job_type: None };
-        if !self.has_type_limits() {
-            return whole;
-        }
-        let of_type = |of: &'a TypeCount| Lateness {
-            seconds: of.edge.unwrap_or(0.0).min(whole.seconds),
-            limit_s: self.wait_limit(Some(&of.job_type)),
-            job_type: Some(&of.job_type),
-        };
-        let mut each: Vec<Lateness<'a>> = self.ready_types().map(of_type).collect();
-        if !is_type_of_oldest_known(*self) {
-            // It may have the longest limit.
-            each.push(Lateness { limit_s: self.longest_wait_limit(), ..whole });
-        }
-        each.into_iter().max_by(|a, b| a.share().total_cmp(&b.share())).unwrap_or(whole)
-    }
-
-    /// Whether a job has waited for longer than its limit. Until then, a suspicion about waiting jobs is pending.
-    pub(in crate::diagnosis) fn is_any_late(&self) -> bool {
-        let late = self.lateness();
-        late.seconds > late.limit_s
-    }
-
     pub(in crate::diagnosis) fn longest_wait_limit(&self) -> f64 {
         wait_limits(*self).fold(0.0, f64::max)
     }
 
     /// The limits of this queue. The age of the oldest ready job passes its limit just when some type is late.
     pub(crate) fn thresholds(&self) -> Thresholds {
-        let late = self.lateness();
-        let stretch = if late.seconds > 0.0 { self.oldest() / late.seconds } else { 1.0 };
+        let late = &self.waits().latest;
+        let stretch = if late.seconds > 0.0 { self.waits().longest_s / late.seconds } else { 1.0 };
         Thresholds { oldest_ready_s: late.limit_s * stretch, ..*self.limits }
     }
 
@@ -87,8 +46,8 @@ impl<'a> Facts<'a> {
 
     /// The same for the job that's furthest beyond its limit. If its type wasn't read, it may have the longest limit.
     pub(in crate::diagnosis) fn patience_of_latest(&self, longest: Option<f64>) -> f64 {
-        let late = self.lateness();
-        patience_within(*self, late.limit_s, late.job_type, longest)
+        let late = &self.waits().latest;
+        patience_within(*self, late.limit_s, late.job_type.as_deref(), longest)
     }
 
     /// The shortest wait that can be a problem.
@@ -113,13 +72,6 @@ fn wait_limits(facts: Facts<'_>) -> impl Iterator<Item = f64> {
     facts.sample.ways.limits.iter().filter_map(|own| own.oldest_ready_s).chain([facts.wait_limit(None)])
 }
 
-fn is_type_of_oldest_known(facts: Facts<'_>) -> bool {
-    let read_at = facts.backlog.and_then(|backlog| backlog.ready.at());
-    let read_ago_s = read_at.map_or(0.0, |at| (facts.sample.taken_at - at).as_seconds_f64());
-    let longest_s = facts.ready_types().filter_map(|of| of.edge).fold(0.0, f64::max);
-    longest_s + read_ago_s.max(0.0) + WAITS_S >= facts.oldest()
-}
-
 /// Whether only some of the ready jobs were read for their types.
 fn are_ready_types_sampled(facts: Facts<'_>) -> bool {
     let ready = facts.backlog.and_then(|backlog| backlog.ready.current());
@@ -129,9 +81,10 @@ fn are_ready_types_sampled(facts: Facts<'_>) -> bool {
 /// Whether it depends on its type whether a job is late, and that type wasn't read.
 pub(super) fn is_limit_unknown(facts: Facts<'_>) -> bool {
     facts.has_type_limits()
-        && (!is_type_of_oldest_known(facts) || are_ready_types_sampled(facts))
-        && !facts.is_any_late()
-        && wait_limits(facts).any(|limit_s| facts.oldest() > limit_s)
+        && (facts.waits().all.iter().any(|wait| wait.job_type.is_none() && !wait.is_overdue)
+            || are_ready_types_sampled(facts))
+        && !facts.waits().latest.is_late()
+        && wait_limits(facts).any(|limit_s| facts.waits().longest_s > limit_s)
 }
 
 fn patience_within(facts: Facts<'_>, limit: f64, job_type: Option<&str>, longest: Option<f64>) -> f64 {
@@ -153,7 +106,7 @@ pub(in crate::diagnosis) fn usual_run_on_record(facts: Facts<'_>, job_type: &str
 
 /// The shortest run that can be a problem.
 pub(in crate::diagnosis) fn shortest_long_run(facts: Facts<'_>) -> f64 {
-    facts.lateness().limit_s * SHORTEST_RUN
+    facts.waits().latest.limit_s * SHORTEST_RUN
 }
 
 /// The one rule for a job that runs too long: beyond the user's limit, or else far longer than its type has taken.

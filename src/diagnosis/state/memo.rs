@@ -8,6 +8,7 @@ use super::series::{Heard, Trend};
 use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::harm::Harms;
 use crate::diagnosis::records::record::Records;
+use crate::diagnosis::records::waits::Waits;
 use crate::model::{Backlog, Roster, Sample};
 
 /// Tells whether a queue's data is still the same. It keeps the data's address from being used again.
@@ -50,6 +51,7 @@ pub struct Memo {
 struct Known {
     data: Data,
     recent: Option<Recent>,
+    waits: Option<Arc<Waits>>,
     records: Option<Arc<Records>>,
     harms: Option<Arc<Harms>>,
     causes: Option<Arc<[Cause]>>,
@@ -74,6 +76,10 @@ impl Memo {
             *known = Known { data, ..Known::default() };
         }
         *known.recent.get_or_insert_with(find)
+    }
+
+    pub(in crate::diagnosis) fn waits(&self, make: impl FnOnce() -> Arc<Waits>) -> Arc<Waits> {
+        self.get_or_make(|known| &mut known.waits, make)
     }
 
     pub(in crate::diagnosis) fn records(&self, make: impl FnOnce() -> Arc<Records>) -> Arc<Records> {

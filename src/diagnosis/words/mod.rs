@@ -112,7 +112,10 @@ pub(in crate::diagnosis) fn jobs_of(facts: Facts<'_>, cause: &Cause) -> JobMatch
     let ready = JobMatch::in_state(JobState::Ready);
     let find = |name: Option<&str>| facts.ready_types().find(|of| Some(&*of.job_type) == name);
     let Some(of) = find(cause.blamed_type()).or_else(|| find(cause.first_type())) else {
-        return JobMatch { older_than_s: facts.is_any_late().then(|| facts.longest_wait_limit()), ..ready };
+        return JobMatch {
+            older_than_s: facts.waits().latest.is_late().then(|| facts.longest_wait_limit()),
+            ..ready
+        };
     };
     let limit_s = facts.wait_limit(Some(&of.job_type));
     match cause.blame {

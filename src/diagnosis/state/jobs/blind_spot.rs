@@ -35,14 +35,14 @@ fn why_age_is_unknown(facts: Facts<'_>) -> Option<String> {
         Some(Trouble::NotApplicable(_)) => None,
         Some(why) => Some(why.to_string()),
         // A lower bound can prove that a job is late, but never that none is.
-        None if is_read_in_part && facts.oldest() <= facts.thresholds().oldest_ready_s => {
+        None if is_read_in_part && facts.waits().longest_s <= facts.thresholds().oldest_ready_s => {
             let why = facts.sample.survey.as_ref().and_then(|survey| survey.why_age.as_ref());
             let why = why.map_or_else(String::new, |why| format!(" ({why})"));
-            Some(format!("only a lower bound is known, ≥{}{why}", age(facts.oldest())))
+            Some(format!("only a lower bound is known, ≥{}{why}", age(facts.waits().longest_s)))
         }
         None if is_limit_unknown(facts) => Some(format!(
             "types have their own limits, and not all jobs that have waited up to {} were read for their type",
-            age(facts.oldest())
+            age(facts.waits().longest_s)
         )),
         None => None,
     }

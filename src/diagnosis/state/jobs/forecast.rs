@@ -51,7 +51,7 @@ fn backlog_lasts_s(facts: Facts<'_>) -> Option<f64> {
 
 /// The rate is one of minutes, so that the page stays steady. A forecast ends as soon as the backlog stands or grows.
 pub(in crate::diagnosis) fn empty_in_s(facts: Facts<'_>) -> Option<f64> {
-    let is_backlog = facts.oldest() > facts.shortest_patience(None);
+    let is_backlog = facts.waits().longest_s > facts.shortest_patience(None);
     let stays =
         is_backlog && !facts.trend.has_shrunk && facts.sample.counts.ready.quality() == Quality::Exact;
     let has_rates = facts.trend.now.done.is_some() && facts.trend.now.arrived.is_some();

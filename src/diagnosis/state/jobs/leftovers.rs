@@ -6,13 +6,6 @@ use crate::model::constants::{FORGOTTEN_AFTER, WAITS_S};
 use crate::model::{Lease, OvertakenJob};
 
 impl<'a> Facts<'a> {
-    /// Seconds that a ready job is known to have waited, unless it's a leftover or a worker holds its row. It proves no
-    /// absence: see [`Facts::blind_spot`].
-    pub(in crate::diagnosis) fn oldest(&self) -> f64 {
-        let oldest_s = oldest_beside_leftovers(*self);
-        oldest_beside_held_rows(*self).map_or(oldest_s, |seconds| seconds.clamp(0.0, oldest_s.max(0.0)))
-    }
-
     /// The late jobs that later work has overtaken, longest wait first.
     pub(in crate::diagnosis) fn leftover_jobs(&self) -> &'a [OvertakenJob] {
         let Some(line) = &self.sample.activity.line else { return &[] };
@@ -37,8 +30,14 @@ impl<'a> Facts<'a> {
 
     /// Whether all ready jobs are leftovers.
     pub(in crate::diagnosis) fn has_only_leftovers(&self) -> bool {
-        !self.leftover_jobs().is_empty() && self.oldest() <= 0.0
+        !self.leftover_jobs().is_empty() && first_in_line_s(*self) <= 0.0
     }
+}
+
+/// The age of the first ready job that's no leftover, and whose row no worker holds. The waits of the records start from it.
+pub(in crate::diagnosis) fn first_in_line_s(facts: Facts<'_>) -> f64 {
+    let oldest_s = oldest_beside_leftovers(facts);
+    oldest_beside_held_rows(facts).map_or(oldest_s, |seconds| seconds.clamp(0.0, oldest_s.max(0.0)))
 }
 
 fn oldest_beside_leftovers(facts: Facts<'_>) -> f64 {

@@ -12,16 +12,6 @@ pub(in crate::diagnosis) struct Standstill {
 }
 
 impl<'a> Facts<'a> {
-    /// Age of the oldest ready job that isn't blocked or unclaimable.
-    pub(crate) fn oldest_free(&self) -> f64 {
-        match self.sample.activity.held_back.current() {
-            Some(held) if !(held.blocked.is_empty() && held.unclaimable.is_empty()) => {
-                held.oldest_free_s.map_or(0.0, |free| free.min(self.oldest()))
-            }
-            _ => self.oldest(),
-        }
-    }
-
     /// Seconds since a job last started or ended, if that's known.
     pub(crate) fn quiet_s(&self) -> Option<f64> {
         let last = self.sample.activity.pace.as_ref()?.last_progress?;
@@ -42,7 +32,7 @@ impl<'a> Facts<'a> {
 
     /// A standstill of the jobs that could start.
     pub(in crate::diagnosis) fn standstill(&self) -> Option<Standstill> {
-        standstill_of(*self, self.oldest_free())
+        standstill_of(*self, self.waits().longest_free_s)
     }
 
     /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
@@ -51,7 +41,10 @@ impl<'a> Facts<'a> {
             && self.reports_no_workers()
             && !self.sample.library_workers.is_current()
             && !self.has_worker_session();
-        if !is_unseen || self.standstill().is_none() || self.starts_on_demand(self.lateness().job_type) {
+        if !is_unseen
+            || self.standstill().is_none()
+            || self.starts_on_demand(self.waits().latest.job_type.as_deref())
+        {
             return None;
         }
         let longest =
@@ -76,7 +69,8 @@ pub(in crate::diagnosis) fn standstill_of(facts: Facts<'_>, waited: f64) -> Opti
 pub(in crate::diagnosis) fn unusual_pause(facts: Facts<'_>, waited: f64) -> Option<Standstill> {
     let pace = facts.sample.activity.pace.as_ref()?;
     let seconds = facts.quiet_s().map_or(waited, |quiet| quiet.min(waited));
-    let job_type = facts.lateness().job_type;
+    let waits = facts.waits();
+    let job_type = waits.latest.job_type.as_deref();
     let patience = facts.patience_of_latest(pace.longest_pause_s).max(facts.poll_patience(job_type));
     let known_s =
         pace.known_since.map_or(seconds, |since| (facts.sample.taken_at - since).as_seconds_f64());

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS, STOPPED_AFTER_S};
-use crate::model::{Lease, SeenRuns, Slowed, TypeCount, TypeOutcomes};
+use crate::model::constants::{RECORDED_RUNS, SEEN_RUNS, STOPPED_AFTER_S};
+use crate::model::{Lease, SeenRuns, Slowed, TypeOutcomes};
 
 /// All times are in seconds.
 #[derive(Clone, Copy, Debug)]
@@ -43,23 +43,6 @@ impl<'a> Facts<'a> {
             longest_run_s,
             usual_run_s,
             longest_wait_s: recorded.longest_wait_s,
-        }
-    }
-
-    /// Types are counted less often. The wait has grown since, if this type's oldest job is still the first in line.
-    pub(in crate::diagnosis) fn wait_of(&self, of: &TypeCount) -> f64 {
-        let mut counted_s = of.edge.unwrap_or(0.0);
-        if self.sample.activity.line.as_ref().is_some_and(|line| line.overtaken.is_empty()) {
-            // A retried job may have kept its old due time.
-            counted_s = counted_s.min(self.oldest());
-        }
-        let since_s =
-            self.backlog.map_or(0.0, |backlog| (self.sample.taken_at - backlog.taken_at).as_seconds_f64());
-        let is_first = self.ready_types().all(|other| other.edge <= of.edge);
-        if is_first && (counted_s + since_s - self.oldest()).abs() <= SAME_AGE_S {
-            counted_s + since_s.max(0.0)
-        } else {
-            counted_s
         }
     }
 

@@ -101,7 +101,7 @@ pub(in crate::diagnosis) fn step_of_chain(facts: Facts<'_>, wake_ups: f64, secon
 }
 
 fn wait_of_first_job(facts: Facts<'_>, step_s: f64) -> Wait {
-    let waited_s = facts.oldest_free();
+    let waited_s = facts.waits().longest_free_s;
     if waited_s <= 0.0 {
         return Wait::Nobody;
     }
@@ -150,7 +150,7 @@ pub(in crate::diagnosis) fn link_missing_now(facts: Facts<'_>) -> Option<Missing
 /// There are moments between two polls when no job waits. A wait that outlasts the polls has another cause.
 fn link_missing_lately(facts: Facts<'_>) -> Option<MissingLink> {
     let missing = chain_of(facts).lately_missing?;
-    if facts.is_blocked() || facts.is_any_late() || facts.about_missing_workers().is_some() {
+    if facts.is_blocked() || facts.waits().latest.is_late() || facts.about_missing_workers().is_some() {
         return None;
     }
     Some(MissingLink { missing, effect: usual_effect(facts) })
@@ -180,7 +180,7 @@ fn why_probably_deaf(facts: Facts<'_>) -> Option<String> {
     let still = facts.standstill()?;
     let is_alive = has_heartbeat_in(facts, still) || facts.has_statement_in(still);
     let do_others_run =
-        still.seconds + WAITS_S < facts.oldest_free() && still.seconds <= facts.wait_limit(None);
+        still.seconds + WAITS_S < facts.waits().longest_free_s && still.seconds <= facts.wait_limit(None);
     let is_unserved = facts.ready_types().any(|of| facts.why_unserved(&of.job_type).is_some());
     if !is_alive
         || do_others_run
@@ -198,7 +198,7 @@ fn why_probably_deaf(facts: Facts<'_>) -> Option<String> {
 }
 
 fn polling(facts: Facts<'_>) -> Option<Polling> {
-    if facts.is_blocked() || facts.starts_on_demand(facts.lateness().job_type) {
+    if facts.is_blocked() || facts.starts_on_demand(facts.waits().latest.job_type.as_deref()) {
         return None;
     }
     chain_of(facts).polling
@@ -262,8 +262,8 @@ pub(crate) fn describe_chain(facts: Facts<'_>) -> Option<ChainText> {
     let text = match (missing, heard.chain.claim_within_s) {
         (Some(Break::Unsent), _) => format!("commit → no wake-up is sent → {late}"),
         (Some(Break::Unanswered), _) => format!("commit → wake-up → nobody answers, so {late}"),
-        (None, _) if facts.oldest() > facts.shortest_patience(None) => {
-            format!("commit → wake-up → jobs wait, the oldest for {}", age(facts.oldest()))
+        (None, _) if facts.waits().longest_s > facts.shortest_patience(None) => {
+            format!("commit → wake-up → jobs wait, the oldest for {}", age(facts.waits().longest_s))
         }
         (None, Some(seconds)) => {
             format!("commit → wake-up → claim within {}", millis(Some(seconds * 1e3)))
@@ -292,7 +292,7 @@ fn reports_idle_listener(facts: Facts<'_>, is_silent: bool) -> bool {
     // No wake-up is sent when a scheduled job becomes due. pgwake's workers track due times, but workers that use the
     // SQL functions may only poll.
     let are_idle = facts.is_idle()
-        && facts.oldest() >= PICK_UP_S
+        && facts.waits().longest_s >= PICK_UP_S
         && facts.sample.live_reports().any(|w| sleeps(facts, w));
     // On a hand-written table, a worker polls until it has heard a wake-up.
     let polls = |worker: &WorkerRow| facts.sample.ways.is_hand_written && worker.counters.wakeups == 0;
@@ -306,7 +306,9 @@ fn has_idle_session(facts: Facts<'_>) -> bool {
     // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
     let is_there = sessions.workers > 0 || facts.has_active_worker();
     let was_woken = is_there && chain_of(facts).claimed_within_s.is_some();
-    let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
+    let waited = facts
+        .quiet_s()
+        .map_or(facts.waits().longest_free_s, |quiet| quiet.min(facts.waits().longest_free_s));
     let would_listen = sessions.listeners > 0 || is_there && is_delay(facts, waited);
     let listens = was_woken || would_listen && facts.sample.ways.always_wakes;
     facts.reports_no_workers()
@@ -321,7 +323,7 @@ fn has_idle_session(facts: Facts<'_>) -> bool {
 fn sleeps(facts: Facts<'_>, worker: &WorkerRow) -> bool {
     let reported_s = (facts.sample.taken_at - worker.seen_at).as_seconds_f64();
     let has_reported =
-        reported_s + 1.0 < facts.oldest() && worker.idle_s.is_none_or(|idle| idle >= PICK_UP_S);
+        reported_s + 1.0 < facts.waits().longest_s && worker.idle_s.is_none_or(|idle| idle >= PICK_UP_S);
     has_reported || facts.heard.is_none_or(|heard| heard.per_second == 0.0)
 }
 

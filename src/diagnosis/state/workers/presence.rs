@@ -110,7 +110,7 @@ pub(in crate::diagnosis) fn why_probably_no_worker(facts: Facts<'_>) -> Option<S
     {
         return None;
     }
-    let still = standstill_of(facts, facts.oldest())?;
+    let still = standstill_of(facts, facts.waits().longest_s)?;
     let sessions = facts.worker_sessions()?;
     // A worker that runs a long job needs no session meanwhile.
     if facts.leases().iter().any(|lease| is_expected_run(facts, lease)) {
@@ -168,7 +168,13 @@ fn is_polled(facts: Facts<'_>) -> bool {
 
 /// The wait of the oldest job that's ready, or that a worker should have made ready.
 fn waited_s(facts: Facts<'_>) -> f64 {
-    facts.sample.activity.overdue.current().map_or(0.0, |overdue| overdue.longest_s).max(facts.oldest())
+    facts
+        .sample
+        .activity
+        .overdue
+        .current()
+        .map_or(0.0, |overdue| overdue.longest_s)
+        .max(facts.waits().longest_s)
 }
 
 /// Whether there is no leader, and work has stood still for longer than an election takes.
@@ -183,7 +189,7 @@ fn is_leaderless(facts: Facts<'_>) -> bool {
 /// configured worker may not register.
 fn is_deserted(facts: Facts<'_>, last: Option<&RosterEntry>) -> bool {
     let usual = facts.usual_pause().unwrap_or(0.0);
-    let mut pause = (usual * 2.0).clamp(PICK_UP_S, facts.lateness().limit_s.max(PICK_UP_S));
+    let mut pause = (usual * 2.0).clamp(PICK_UP_S, facts.waits().latest.limit_s.max(PICK_UP_S));
     if let Some(last) = last
         && usual <= facts.poll_patience(None)
     {
