@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::cause::{self, answer::Cause};
 use super::harm::Harms;
-use super::records::{self, record::Records, waits::Waits};
+use super::records::{self, record::Records, record::Waits};
 use super::state::facts::Facts;
 use super::state::memo::Memo;
 
@@ -26,7 +26,8 @@ impl<'a> Facts<'a> {
     }
 
     pub(in crate::diagnosis) fn causes(&self) -> Arc<[Cause]> {
-        let make = || Arc::from(cause::find(*self));
+        let earlier = self.memo.map_or(&[][..], |memo| &memo.earlier_causes);
+        let make = || Arc::from(cause::find(&self.records(), &self.harms(), earlier, self.sample.taken_at));
         self.steady_memo().map_or_else(make, |memo| memo.causes(make))
     }
 

@@ -392,7 +392,11 @@ fn stages_out_of_order(all: &Sources) -> Vec<String> {
         for (_, call) in STAGES[place..].iter().filter(|(_, call)| all[module].contains(call)) {
             wrong.push(format!("{module} calls {call}"));
         }
-        if is_within(module, "diagnosis::harm") && all[module].contains("Facts") {
+    }
+    for (module, code) in all {
+        let is_plain =
+            ["harm", "cause", "words"].iter().any(|it| is_within(module, &format!("diagnosis::{it}")));
+        if is_plain && code.contains("Facts") {
             wrong.push(format!("{module} reads more than the records"));
         }
     }
@@ -407,8 +411,10 @@ fn a_stage_of_the_verdict_reads_only_earlier_ones() {
         "diagnosis::records::a".to_owned(),
         "use crate::diagnosis::harm::Harm; facts.harms()".to_owned(),
     );
-    all.insert("diagnosis::harm::b".to_owned(), "fn judge(facts: Facts)".to_owned());
-    assert_eq!(stages_out_of_order(&all).len(), 3);
+    for module in ["diagnosis::harm::b", "diagnosis::cause::c", "diagnosis::words::d"] {
+        all.insert(module.to_owned(), "fn judge(facts: Facts)".to_owned());
+    }
+    assert_eq!(stages_out_of_order(&all).len(), 5);
 }
 
 #[test]

@@ -8,9 +8,6 @@ use pgwake::tui::state::{App, Setup, WorkerSetup};
 use super::fixtures::*;
 use super::view::assert_shows;
 
-/// With nothing else wrong, 1,204 ready jobs at three a second are still a pending row.
-const ONLY_BACKLOG: &str = "falling-behind";
-
 /// An app that has seen 30 seconds of samples up to `END`, each modified by `change`.
 fn after(change: impl Fn(u64, &mut Sample)) -> App {
     after_samples(connected(setup()), change)
@@ -207,7 +204,7 @@ fn workers_that_all_wait_for_their_next_period_are_paused() {
         })
     };
     expect(&with(BudgetState::Waiting), "workers-throttled", Level::Warn, "next period");
-    assert_eq!(diagnose(&with(BudgetState::Open)).name, ONLY_BACKLOG);
+    assert_eq!(diagnose(&with(BudgetState::Open)).name, "healthy");
 }
 
 #[test]
@@ -246,9 +243,9 @@ fn jobs_that_arrive_without_a_wake_up_are_noticed_at_the_second_sample() {
         app
     };
     expect(&with(2, 0, 0.6), "wake-ups-missing", Level::Warn, "jobs arrive without a wake-up");
-    assert_eq!(diagnose(&with(1, 0, 0.6)).name, ONLY_BACKLOG, "one sample may be a coincidence");
-    assert_eq!(diagnose(&with(2, END, 0.6)).name, ONLY_BACKLOG, "their wake-up may be on its way");
-    assert_eq!(diagnose(&with(2, 0, 0.4)).name, ONLY_BACKLOG, "workers find them soon");
+    assert_eq!(diagnose(&with(1, 0, 0.6)).name, "healthy", "one sample may be a coincidence");
+    assert_eq!(diagnose(&with(2, END, 0.6)).name, "healthy", "their wake-up may be on its way");
+    assert_eq!(diagnose(&with(2, 0, 0.4)).name, "healthy", "workers find them soon");
 }
 
 #[test]
@@ -285,7 +282,7 @@ fn expired_leases_matter_when_no_scan_has_claimed_them() {
         })
     };
     expect(&with(120, 0.4), "leases-expired", Level::Warn, "dead was last seen 10m ago");
-    assert_eq!(diagnose(&with(5, 0.4)).name, ONLY_BACKLOG, "the next scan takes it");
+    assert_eq!(diagnose(&with(5, 0.4)).name, "healthy", "the next scan takes it");
     assert_ne!(diagnose(&with(120, 121.0)).name, "leases-expired", "older jobs are first");
 }
 
@@ -323,7 +320,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
     assert_ne!(diagnose(&with(&[], [70.0, 75.0], same)).name, "type-waits", "all types are late");
     // The types were counted before the sample was taken.
     let is_claimed = |s: &mut Sample| s.vitals.oldest_ready = Reading::exact(Some(1.0), s.taken_at);
-    assert_eq!(diagnose(&with(&[], [1.0, 79_200.0], is_claimed)).name, ONLY_BACKLOG);
+    assert_eq!(diagnose(&with(&[], [1.0, 79_200.0], is_claimed)).name, "healthy");
     let runs = |s: &mut Sample| {
         let report = Lease { job_type: "report".into(), ..lease(END, 1, "w-1", 1, 100) };
         hold(s, vec![report], &[("w-1", Some(1), None)]);
@@ -349,7 +346,7 @@ fn a_transaction_that_keeps_dead_rows_is_named() {
     };
     let text = "pid 4711 (report), open for 3h12m, keeps dead rows · finding the first job takes 430ms";
     expect(&with(Some(blocker)), "old-snapshot", Level::Warn, text);
-    assert_eq!(with(None).diagnosis(end()).name, ONLY_BACKLOG);
+    assert_eq!(with(None).diagnosis(end()).name, "healthy");
 }
 
 #[test]
@@ -396,7 +393,7 @@ fn after_a_repair_it_is_recovering_until_the_alert_ends() {
         names.push(app.diagnosis(now_at(t as f64)).name);
     }
     names.dedup();
-    assert_eq!(names, ["recovering", ONLY_BACKLOG]);
+    assert_eq!(names, ["recovering", "healthy"]);
 }
 
 /// A library's queue: its workers don't report, and it has more ready jobs than pgwake counts.

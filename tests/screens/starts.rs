@@ -38,7 +38,7 @@ pub(super) fn verdict(sample: &Sample) -> Diagnosis {
 }
 
 fn standstill(sessions: WorkerSessions, may_disconnect: bool) -> &'static str {
-    let mut sample = waiting(END, 3, 20.0, 20);
+    let mut sample = waiting(END, 3, 70.0, 70);
     sample.ways.may_disconnect = may_disconnect;
     sample.activity.sessions = Reading::exact(sessions, sample.taken_at);
     verdict(&sample).name
@@ -65,7 +65,7 @@ fn a_worker_that_asks_and_takes_nothing_serves_other_queues_but_a_frozen_one_doe
         ..WorkerSessions::default()
     };
     assert_eq!(standstill(active(1), false), "type-waits");
-    assert_eq!(standstill(active(19), false), "nothing-starts");
+    assert_eq!(standstill(active(69), false), "nothing-starts");
 }
 
 #[test]

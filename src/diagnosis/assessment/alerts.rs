@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 pub use super::alert_state::{Phase, State};
 use super::known_onsets::Onsets;
-use super::leader::Leader;
 use super::named_alerts::NamedAlerts;
 use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
@@ -31,8 +30,6 @@ pub struct QueueAlerts {
     pub(super) onsets: Onsets,
     #[serde(skip)]
     questions: OpenQuestions,
-    #[serde(skip)]
-    pub(super) leader: Option<Leader>,
     #[serde(skip)]
     pub(crate) of_named_queues: NamedAlerts,
 }
@@ -59,9 +56,6 @@ impl QueueAlerts {
     pub(in crate::diagnosis) fn judge(&self, facts: Facts<'_>) -> Verdicts {
         let mut verdicts = Verdicts::new(facts);
         verdicts.doubt(|finding| self.is_in_question(finding), "some rows are in an unknown state");
-        if let Some(leader) = self.leader {
-            leader.carry_over(verdicts.of_mut(leader.finding));
-        }
         verdicts
     }
 

@@ -64,10 +64,12 @@ impl Blamed {
                 rows.iter().flat_map(|row| &row.consequences).any(|it| it.finding == *finding);
             blamed.add(facts, finding, judged, is_consequence);
         }
-        for of in facts.ready_types() {
-            if of.edge > Some(facts.wait_limit(Some(&of.job_type))) {
-                blamed.late_types.insert(of.job_type.clone());
-            }
+        let records = facts.records();
+        let late = records.table.waits.iter().filter(|wait| wait.is_late());
+        blamed.late_types.extend(late.filter_map(|wait| wait.job_type.clone()));
+        if records.table.has_leftovers {
+            let late = records.types.iter().filter(|of| of.oldest_due_s > Some(of.wait_limit_s));
+            blamed.late_types.extend(late.filter_map(|of| of.job_type.clone()));
         }
         if blamed.failing.is_some()
             && let Some(attempts) = facts.sample.activity.attempts.current()

@@ -4,11 +4,9 @@ use std::time::Duration;
 
 use super::alerts::{Phase, QueueAlerts};
 use super::known_onsets::tells_of_incident;
-use super::leader::Leader;
 use super::onset::{self, Watched};
-use super::ranking::rank;
 use super::verdicts::Verdicts;
-use crate::diagnosis::cause::passed_over::do_jobs_only_run_elsewhere;
+use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Verdict};
 use crate::diagnosis::rule::kind::Story;
@@ -16,7 +14,7 @@ use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::ignored::without_ignored;
 use crate::diagnosis::state::series::Series;
-use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
+use crate::model::constants::STOPPED_AFTER_S;
 
 #[derive(Clone, Copy)]
 pub(in crate::diagnosis) struct Grounds<'a> {
@@ -56,7 +54,7 @@ impl Grounds<'_> {
         Since { or_earlier: start.or_earlier || found.or_earlier, ..start }
     }
 
-    /// The alerts, with the starts of the problems that hold now, and with the one that leads.
+    /// The alerts, with the starts of the problems that hold now.
     pub(in crate::diagnosis) fn alerts_with_starts(&self) -> QueueAlerts {
         let mut alerts = self.alerts.clone();
         let (mut of_incident, mut of_others) = (Vec::new(), Vec::new());
@@ -67,7 +65,7 @@ impl Grounds<'_> {
                 if tells_of_incident(finding, judged) {
                     of_incident.push(since);
                 } else if finding.story() == Story::Flow
-                    && !do_jobs_only_run_elsewhere(self.facts, &self.facts.causes())
+                    && !self.facts.causes().first().is_some_and(Cause::stands_empty)
                 {
                     of_others.push(since);
                 }
@@ -78,10 +76,6 @@ impl Grounds<'_> {
         of_others
             .retain(|since| first.is_some_and(|at| (at - since.at).as_seconds_f64() <= STOPPED_AFTER_S));
         alerts.onsets.of_incident = of_incident.into_iter().chain(of_others).min_by_key(|since| since.at);
-        // In the first seconds, evidence is still coming in. So a look, which is shorter, has no leader.
-        if self.series.length(self.mono).as_secs_f64() >= JUST_NOW_S {
-            alerts.leader = Leader::of(&rank(self.verdicts, self.alerts, |_| true));
-        }
         alerts
     }
 }

@@ -13,7 +13,6 @@ use crate::diagnosis::state::jobs::forecast::{empty_in_s, forecast};
 use crate::diagnosis::state::jobs::rare::RareJobs;
 use crate::diagnosis::state::wake_ups::missing_link::{about_wake_ups, do_wake_ups_work};
 use crate::diagnosis::views::shown_facts::first_facts;
-use crate::diagnosis::words::backlog::describe_size;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S, WORKED_OFF_WITHIN_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Reading, Sample, Trouble};
 use crate::text::{age, ago, clean, rate};
@@ -235,7 +234,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let end = if has_backlog { forecast(facts) } else { None };
     let mut parts = Vec::new();
     if has_backlog {
-        parts.extend([rates.clone(), describe_size(facts)]);
+        parts.extend([rates.clone(), facts.waiting()]);
         parts.extend(end.clone());
     } else if let Some(jobs) = RareJobs::of(s) {
         parts.push(format!("{} done", jobs.rate()));

@@ -19,7 +19,7 @@ pub(super) struct Onsets {
 pub(super) fn tells_of_incident(finding: &Finding, judged: &Judged) -> bool {
     match finding.kind {
         Kind::Backlog | Kind::Standstill | Kind::UnservedType => !judged.is_elsewhere,
-        Kind::LongRun => finding.is_about_waiting_jobs() || judged.acts_as.is_some(),
+        Kind::LongRun => finding.is_about_waiting_jobs() || judged.is_cause,
         _ => false,
     }
 }

@@ -13,7 +13,6 @@ pub(super) mod grounds;
 pub(super) mod headline;
 pub(super) mod health;
 mod known_onsets;
-mod leader;
 #[cfg(test)]
 mod lock_tests;
 mod missed_reads;

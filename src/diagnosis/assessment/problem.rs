@@ -5,8 +5,10 @@ use chrono::{DateTime, Utc};
 use super::grounds::Grounds;
 use super::headline;
 use crate::diagnosis::cause::answer::Blame;
+use crate::diagnosis::findings::is_symptom;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, StopsClaims, Verdict};
+use crate::diagnosis::rule::kind::Kind;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Summary};
@@ -48,7 +50,7 @@ pub(crate) struct Problem {
     pub stage: Stage,
     /// Its level while it's open.
     level: Level,
-    acts_as: Option<&'static Finding>,
+    is_cause: bool,
     pub(in crate::diagnosis) is_elsewhere: bool,
     /// Whether its evidence is weaker than its finding's title.
     is_guess: bool,
@@ -70,7 +72,7 @@ impl Problem {
             finding,
             stage,
             level: finding.level,
-            acts_as: None,
+            is_cause: false,
             is_elsewhere: false,
             is_guess: false,
             warning: None,
@@ -123,7 +125,13 @@ impl Problem {
         if self.is_elsewhere {
             return false;
         }
-        self.with_consequences().any(|cause| is_cause(cause.finding) || cause.acts_as.is_some_and(is_cause))
+        self.with_consequences()
+            .any(|cause| is_cause(cause.finding) || cause.is_cause && is_symptom(other.finding))
+    }
+
+    /// Whether it only says that due jobs don't start.
+    pub(crate) fn is_standstill(&self) -> bool {
+        matches!(self.finding.kind, Kind::Standstill | Kind::UnservedType)
     }
 
     fn fold(&mut self, consequence: Self) {
@@ -176,17 +184,17 @@ pub(super) fn current(grounds: Grounds<'_>, ranked: &[(&'static Finding, Judged)
 /// The findings are about the worst named queue. Each other one with this harm gets a critical row of its own.
 fn add_other_queues(facts: Facts<'_>, harm: &'static Finding, judged: &Judged, rows: &mut Vec<Problem>) {
     for cause in facts.causes().iter().skip(1) {
-        let Some(name) = &cause.named_queue else { continue };
+        let Some(name) = &cause.record.named_queue else { continue };
         let is_about_it = |row: &Problem| {
-            row.summary.waiting.as_ref().is_some_and(|it| it.named_queue == cause.named_queue)
+            row.summary.waiting.as_ref().is_some_and(|it| it.named_queue == cause.record.named_queue)
         };
         if *judged.verdict_in(name) != Verdict::Bad
-            || matches!(cause.blame, Blame::Session | Blame::Workers)
+            || matches!(cause.blame, Blame::Session(_) | Blame::Workers { .. })
             || rows.iter().any(|row| is_about_it(row) && row.level() == Level::Critical)
         {
             continue;
         }
-        let said = words::backlog::with_backlog_of(facts, cause, Judged::bad(""), None);
+        let said = words::backlog::with_backlog(cause, Judged::bad(""), None);
         let summary = Summary {
             subject: name.clone(),
             title: harm.headline_for(&said).to_owned(),
@@ -265,7 +273,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
         rows.push(Problem {
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
-            acts_as: judged.acts_as,
+            is_cause: judged.is_cause,
             is_elsewhere: judged.is_elsewhere,
             is_guess: judged.title.is_some(),
             warning: warning.clone(),

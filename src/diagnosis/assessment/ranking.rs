@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::alerts::QueueAlerts;
 use super::verdicts::Verdicts;
+use crate::diagnosis::findings::is_symptom;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, StopsClaims, Verdict};
 use crate::diagnosis::rule::policy::Policy;
@@ -91,7 +92,7 @@ fn best_causes(sorted: &[(&'static Finding, Judged)]) -> Vec<CauseOfHarm> {
 }
 
 /// Higher levels come first, and within a level what holds now. Then comes what can't be checked, and last what's pending.
-/// A finding that acts as a cause comes before its symptoms of the same level.
+/// A finding that words the cause comes before its symptoms of the same level.
 fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
     found.sort_by_key(|(finding, judged)| {
         let is_harm = finding.is_harm();
@@ -114,37 +115,21 @@ fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
     });
     for at in 0..found.len() {
         let (finding, judged) = &found[at];
-        let Some(cause) = judged.acts_as else { continue };
+        if !judged.is_cause {
+            continue;
+        }
         let level = finding.level_for(judged);
         let first_symptom = found[..at]
             .iter()
-            .position(|(other, judged)| other.level_for(judged) == level && other.folds_under(cause));
+            .position(|(other, judged)| other.level_for(judged) == level && is_symptom(other));
         if let Some(symptom) = first_symptom {
             found[symptom..=at].rotate_right(1);
         }
     }
-    keep_leader(found);
-}
-
-/// Moves the finding that has led to the front of its level, unless its own cause stands there.
-fn keep_leader(found: &mut [(&'static Finding, Judged)]) {
-    let Some(at) = found.iter().position(|(_, judged)| judged.has_led && !judged.is_over) else { return };
-    let (leader, of_leader) = &found[at];
-    let mut first = at;
-    for (place, (other, judged)) in found[..at].iter().enumerate().rev() {
-        if other.level_for(judged) != leader.level_for(of_leader) {
-            break;
-        }
-        if is_cause_of(leader, other, judged) {
-            return;
-        }
-        first = place;
-    }
-    found[first..=at].rotate_right(1);
 }
 
 fn is_cause_of(symptom: &Finding, finding: &Finding, judged: &Judged) -> bool {
-    let folds = symptom.folds_under(finding) || judged.acts_as.is_some_and(|it| symptom.folds_under(it));
+    let folds = symptom.folds_under(finding) || judged.is_cause && is_symptom(symptom);
     folds && !judged.is_elsewhere
 }
 
@@ -197,19 +182,5 @@ mod tests {
             assert_eq!(level_of(&no_worker::FINDING), level, "beside {}", other.name);
             assert_eq!(level_of(&job_runs_long::FINDING), Level::Ok, "a long job doesn't stop claims");
         }
-    }
-
-    #[test]
-    fn the_leader_stays_unless_a_worse_level_or_its_own_cause_appears() {
-        use crate::diagnosis::findings::{old_snapshot, reconnect_slow, table_locked};
-        let first_beside = |leader: &Finding, other: &Finding| {
-            let has_led = Judged { has_led: true, ..Judged::bad("1") };
-            let verdicts = Verdicts::only(&[(leader, has_led), (other, Judged::bad("1"))]);
-            rank(&verdicts, &QueueAlerts::default(), |_| true)[0].0.name
-        };
-        assert_eq!(first_beside(&claim_slow::FINDING, &reconnect_slow::FINDING), "claim-slow");
-        assert_eq!(first_beside(&reconnect_slow::FINDING, &claim_slow::FINDING), "reconnect-slow");
-        assert_eq!(first_beside(&claim_slow::FINDING, &old_snapshot::FINDING), "old-snapshot");
-        assert_eq!(first_beside(&reconnect_slow::FINDING, &table_locked::FINDING), "table-locked");
     }
 }

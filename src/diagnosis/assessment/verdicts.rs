@@ -1,8 +1,9 @@
 //! What each finding says about one sample.
 
-use crate::diagnosis::findings::FINDINGS;
+use crate::diagnosis::findings::{FINDINGS, findings_of, stopped};
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::ignored::without_ignored;
 
 /// In the order of [`FINDINGS`].
 #[derive(Clone, Debug)]
@@ -10,7 +11,13 @@ pub(crate) struct Verdicts(Vec<Judged>);
 
 impl Verdicts {
     pub(in crate::diagnosis) fn new(facts: Facts<'_>) -> Self {
-        Self(FINDINGS.iter().map(|finding| finding.judge(facts)).collect())
+        let mut verdicts = Self(FINDINGS.iter().map(|finding| finding.judge(facts)).collect());
+        let causes = without_ignored(facts, stopped::FINDING.name, |facts| facts.causes());
+        for finding in causes.first().map_or(&[][..], |cause| findings_of(&cause.blame)) {
+            let judged = &mut verdicts.0[place_of(finding)];
+            judged.is_cause = judged.verdict == Verdict::Bad && !judged.is_over;
+        }
+        verdicts
     }
 
     /// Those of these findings that don't hold can't be judged.
@@ -28,10 +35,6 @@ impl Verdicts {
 
     pub(crate) fn of(&self, finding: &Finding) -> &Judged {
         &self.0[place_of(finding)]
-    }
-
-    pub(super) fn of_mut(&mut self, finding: &Finding) -> &mut Judged {
-        &mut self.0[place_of(finding)]
     }
 
     /// The same with the sample's present age, which is the one figure that changes between two samples.

@@ -2,34 +2,45 @@
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::records::record::Wait;
-use crate::model::{InAndOut, Slowed};
+use crate::diagnosis::records::evidence::{BlockingSession, Runs, Stall};
+use crate::diagnosis::records::record::{Wait, WorkRecord};
 
 /// Fewer jobs of one type are no flood.
 pub(super) const FLOOD_JOBS: u64 = 1_000;
 
-/// Why the jobs of one named queue wait, or those of a table that is one queue.
+/// Why work is owed in one named queue, or in the table.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::diagnosis) struct Cause {
-    /// `None` unless the table has several.
-    pub named_queue: Option<String>,
-    /// The one that's furthest beyond its limit comes first. There's at least one.
-    pub waits: Vec<Wait>,
-    pub jobs: u64,
-    /// Whether no other named queue has a backlog, so that the table's figures are this queue's.
-    pub is_only_backlog: bool,
-    /// When the backlog will be gone, if it shrinks.
-    pub worked_off_in_s: Option<f64>,
-    /// While more jobs arrive than get done.
-    pub growth: Option<Growth>,
+    /// It has a named queue only if the table has several.
+    pub record: WorkRecord,
+    /// The named queue of its latest jobs, even if the table has no other.
+    pub served_as: Option<String>,
     pub blame: Blame,
+    /// Whether work gets done, and jobs become due faster.
+    pub grows: bool,
+    pub stall: Option<Stall>,
+    pub(super) seen: Seen,
+}
+
+/// What [`super::steady`] remembers of a cause.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Seen {
+    /// When its row in the table of culprits last fitted.
+    pub at: DateTime<Utc>,
+    pub row: usize,
+    /// The largest backlog since then, or since it last grew.
+    pub most_jobs: u64,
+    pub most_jobs_at: DateTime<Utc>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::diagnosis) enum Blame {
-    Session,
+    Session(BlockingSession),
     Job,
-    Workers,
+    Workers {
+        why: String,
+    },
+    Problem(OtherProblem),
     InSlots(InSlots),
     Queue {
         /// Known if the workers say which queues they serve.
@@ -42,82 +53,80 @@ pub(in crate::diagnosis) enum Blame {
         job_type: String,
         why: String,
     },
-    Slower {
-        job_type: String,
-        slowed: Slowed,
+    /// They're there, and take none of the due jobs.
+    IdleWorkers {
+        why: String,
     },
+    /// Jobs start, but none has finished for as long as a job may wait. Nobody is blamed.
+    OnlyStarts,
+    Slower(Runs),
     Flood {
         job_type: String,
     },
-    Overload,
-    /// Jobs start, but none has finished for as long as a job may wait. Nobody is blamed.
-    OnlyStarts,
-    WaitsAlone {
-        job_type: String,
-    },
-    Unknown,
+    Nobody,
+}
+
+/// Each has a finding with its own words and keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::diagnosis) enum OtherProblem {
+    Failures,
+    BlockedJobs,
+    AbandonedLeases,
+    OverdueJobs,
+    SlowClaims,
+    LongRuns,
+    Leftovers,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::diagnosis) struct InSlots {
-    pub job_type: String,
-    pub longest_s: f64,
-    /// How long its runs take outside an incident, if they're far longer now.
-    pub usual_s: Option<f64>,
-    pub held: u64,
+    pub runs: Runs,
     /// The leases of its named queue.
     pub of_all: u64,
     /// Whether other queues of the table have leases, too.
     pub is_part_of_table: bool,
-    pub seen_at: DateTime<Utc>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(in crate::diagnosis) struct Growth {
-    /// `None` while one of the two is unknown.
-    pub rates: Option<InAndOut>,
-    /// The backlog when it last wasn't shrinking.
-    pub jobs: u64,
-    pub at: DateTime<Utc>,
+    /// Since the records last showed that.
+    pub ago_s: f64,
 }
 
 impl Cause {
     pub(in crate::diagnosis) fn blamed_type(&self) -> Option<&str> {
         match &self.blame {
-            Blame::InSlots(InSlots { job_type, .. })
-            | Blame::PassedOver { job_type, .. }
-            | Blame::Slower { job_type, .. }
-            | Blame::Flood { job_type }
-            | Blame::WaitsAlone { job_type } => Some(job_type),
-            Blame::Session
-            | Blame::Job
-            | Blame::Workers
-            | Blame::Queue { .. }
-            | Blame::Overload
-            | Blame::OnlyStarts
-            | Blame::Unknown => None,
+            Blame::InSlots(InSlots { runs, .. }) | Blame::Slower(runs) => Some(&runs.job_type),
+            Blame::PassedOver { job_type, .. } | Blame::Flood { job_type } => Some(job_type),
+            _ => None,
         }
     }
 
     /// Whether the culprit's own jobs are most of a very large backlog, so that giving them up would help.
     pub(in crate::diagnosis) fn is_flood(&self) -> bool {
-        match &self.blame {
-            Blame::Flood { .. } => true,
-            Blame::PassedOver { job_type, .. } => self.waits.iter().any(|wait| {
-                wait.job_type.as_ref() == Some(job_type)
-                    && wait.jobs >= FLOOD_JOBS
-                    && wait.jobs * 2 > self.jobs
-            }),
-            _ => false,
-        }
+        let jobs = self.wait_of(self.blamed_type()).map_or(0, |wait| wait.jobs);
+        matches!(self.blame, Blame::Flood { .. } | Blame::PassedOver { .. })
+            && jobs >= FLOOD_JOBS
+            && jobs * 2 > self.record.pile.jobs
+    }
+
+    pub(in crate::diagnosis) fn wait_of(&self, job_type: Option<&str>) -> Option<&Wait> {
+        self.record.waits.iter().find(|wait| job_type.is_some() && wait.job_type.as_deref() == job_type)
     }
 
     /// The type whose jobs are furthest beyond their limit, if that was read.
     pub(in crate::diagnosis) fn first_type(&self) -> Option<&str> {
-        self.waits.first()?.job_type.as_deref()
+        self.record.waits.first()?.job_type.as_deref()
     }
 
+    /// The longest wait of a ready job.
     pub(in crate::diagnosis) fn waited_s(&self) -> f64 {
-        self.waits.first().map_or(0.0, |wait| wait.seconds)
+        self.record
+            .waits
+            .iter()
+            .filter(|wait| !wait.is_overdue)
+            .map(|wait| wait.seconds)
+            .fold(0.0, f64::max)
+    }
+
+    /// Whether its queue stands without a lease, so that the jobs that run elsewhere aren't in its way.
+    pub(in crate::diagnosis) fn stands_empty(&self) -> bool {
+        matches!(self.blame, Blame::Queue { .. }) && self.record.running == 0
     }
 }

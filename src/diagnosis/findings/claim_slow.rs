@@ -40,10 +40,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         age(slow.seconds),
         facts.waiting()
     );
-    let judged = Judged::bad(age(slow.seconds))
+    Judged::bad(age(slow.seconds))
         .pending_until(facts.waits().latest.is_late() || reported.verdict == Verdict::Bad)
         .blaming([Culprit::Session(slow.pid)])
         .blaming(blocker)
-        .because(detail);
-    super::as_cause_if(true, judged)
+        .because(detail)
 }

@@ -9,10 +9,9 @@ use crate::diagnosis::rule::finding::StartOf;
 use crate::diagnosis::rule::remedy::{Remedy, can_pause};
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::jobs::failures::{
-    Failures, keeps_failing_in_line, most_failing_type, usual_error, why_failures_are_unseen,
+    Failures, most_failing_type, usual_error, why_failures_are_unseen,
 };
 use crate::model::JobState;
-use crate::model::constants::STOPPED_AFTER_S;
 
 use crate::text::counted;
 
@@ -55,10 +54,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.waits().longest_s > 0.0 {
         judged.detail += &format!(" · {}", facts.waiting());
     }
-    if are_all_over(facts) {
-        return Judged { is_over: true, ..judged };
-    }
-    super::as_cause_if(is_why_work_has_stopped(facts) || are_late_jobs_failing(facts), judged)
+    Judged { is_over: are_all_over(facts), ..judged }
 }
 
 pub(super) fn are_all_over(facts: Facts<'_>) -> bool {
@@ -78,36 +74,6 @@ fn are_over(facts: Facts<'_>, of: &Failures<'_>) -> bool {
         // Only the last hour's deaths warn, and the last jobs have succeeded.
         None => record.last_success_s.is_some() && record.deaths_in_a_row.is_none_or(|jobs| jobs == 0),
     }
-}
-
-/// Failures in another named queue don't explain that.
-fn is_why_work_has_stopped(facts: Facts<'_>) -> bool {
-    let Some(stop) = super::stopped::worst(facts) else { return false };
-    let records = facts.records();
-    let is_recent =
-        |record: &&WorkRecord| record.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
-    let mut failing = records.all().filter(is_recent);
-    match &stop.named_queue {
-        Some(name) => {
-            let types = facts.types_of_queue(name);
-            failing.any(|it| {
-                it.named_queue == stop.named_queue
-                    || it.job_type.as_deref().is_some_and(|it| types.contains(it))
-            })
-        }
-        None => failing.next().is_some(),
-    }
-}
-
-fn are_late_jobs_failing(facts: Facts<'_>) -> bool {
-    let mut late = facts
-        .ready_types()
-        .filter(|of| {
-            facts.waits().of_type(&of.job_type).map_or(0.0, |wait| wait.seconds)
-                > facts.wait_limit(Some(&of.job_type))
-        })
-        .peekable();
-    late.peek().is_some() && late.all(|of| keeps_failing_in_line(facts, of))
 }
 
 fn describe(facts: Facts<'_>, of: &Failures<'_>, error: Option<&String>) -> String {

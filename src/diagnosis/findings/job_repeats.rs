@@ -1,7 +1,6 @@
 //! A job is started again and again, and never ends.
 
 use super::{Culprit, Facts, Judged, Verdict, finding};
-use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::leases::{lost_runs, second_run};
 use crate::diagnosis::rule::remedy::{Remedy, can_give_up_running};
@@ -48,12 +47,11 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let mut judged = judge_attempts(facts);
-    if judged.verdict != Verdict::Bad {
-        judged = judge_second_runs(facts).or_else(|| judge_watched_runs(facts)).unwrap_or(judged);
+    let judged = judge_attempts(facts);
+    if judged.verdict == Verdict::Bad {
+        return judged;
     }
-    // Its worker is there, and gets to no other job.
-    super::as_cause_if(facts.causes().first().is_some_and(|cause| cause.blame == Blame::Job), judged)
+    judge_second_runs(facts).or_else(|| judge_watched_runs(facts)).unwrap_or(judged)
 }
 
 /// For a worker that counts no attempts.

@@ -1,8 +1,7 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::cause::answer::Blame;
-use crate::diagnosis::cause::stuck;
+use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
@@ -97,18 +96,17 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
 fn with_cause(facts: Facts<'_>, judged: Judged, long: &[&Lease]) -> Judged {
     let causes = facts.causes();
     let is_stuck = |job_type: &str| long.iter().any(|lease| lease.job_type == job_type);
-    for (place, cause) in causes.iter().enumerate() {
-        if matches!(&cause.blame, Blame::InSlots(found) if is_stuck(&found.job_type)) {
-            return super::as_cause_if(place == 0, words::with_words_of(facts, cause, judged));
-        }
+    let holds_slots =
+        |cause: &&Cause| matches!(&cause.blame, Blame::InSlots(it) if is_stuck(&it.runs.job_type));
+    if let Some(cause) = causes.iter().find(holds_slots) {
+        return words::with_cause(cause, judged);
     }
     // While jobs wait, a mark reads as their cause. Stuck jobs of several types, or of a worker that may be gone, point to the workers.
     let roster = facts.roster();
     let is_of_type =
         |lease: &&Lease| lease.job_type == long[0].job_type && !roster.of_lease(lease).is_in_doubt();
     let is_blamed = facts.waits().longest_s <= facts.shortest_patience(None) && long.iter().all(is_of_type);
-    let judged = judged.blaming(is_blamed.then(|| Culprit::Type(long[0].job_type.clone())));
-    super::as_cause_if(stuck::is_held_up_by(facts, causes.first(), long), judged)
+    judged.blaming(is_blamed.then(|| Culprit::Type(long[0].job_type.clone())))
 }
 
 /// It's pending until the general limit makes a job stuck.

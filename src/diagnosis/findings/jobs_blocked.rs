@@ -57,11 +57,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let verb = if first.jobs == 1 { "waits" } else { "wait" };
     let (job, worker) = (first.by.job.clone(), first.by.worker.clone());
     let culprits = job.map(Culprit::Lease).into_iter().chain(worker.map(Culprit::Worker));
-    let judged = Judged::bad(jobs.clone())
+    Judged::bad(jobs.clone())
         .blaming(culprits)
-        .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)));
-    // It doesn't explain why jobs without a key are late.
-    super::as_cause_if(facts.waits().longest_free_s <= facts.waits().latest.limit_s, judged)
+        .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)))
 }
 
 /// The remedies are for the holders of the keys. One that may be alive is never released together with dead ones.

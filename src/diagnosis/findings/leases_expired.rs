@@ -1,7 +1,6 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
@@ -49,12 +48,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good(figure);
     }
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
-    let is_cause =
-        stuck::is_owed_for(facts, facts.causes().first(), &Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), about_rescue(facts));
-        let judged = with_job(Judged::bad(figure).because(detail).about_leases(facts), earliest);
-        return super::as_cause_if(is_cause, judged);
+        return with_job(Judged::bad(figure).because(detail).about_leases(facts), earliest);
     }
     let holders = s.holders.current().into_iter().flatten();
     let holder = holders.filter(|h| h.expired > 0).max_by_key(|h| h.expired);
@@ -68,7 +64,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         first_expiry(s)
     );
     let judged = Judged::bad(figure).blaming(named).because(detail).about_leases(facts);
-    super::as_cause_if(is_cause, with_job(judged, earliest))
+    with_job(judged, earliest)
 }
 
 /// `3d ago`. It's about all leases that are counted, also leftovers and those beyond the list.

@@ -1,15 +1,13 @@
 //! Rows that nobody waits for: late jobs that later work has overtaken, and leases that are older than a week.
 
 use super::{Facts, Judged, finding};
-use crate::diagnosis::cause::passed_over::{is_passed_over_alone, standing_queue};
-use crate::diagnosis::harm::Harm;
+use crate::diagnosis::cause::answer::{Blame, OtherProblem};
 use crate::diagnosis::leases::rows::forgotten;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::diagnosis::rule::summary::Summary;
-use crate::diagnosis::state::workers::records::is_served;
 use crate::model::constants::FORGOTTEN_AFTER;
 use crate::model::{JobMatch, JobState, Quality, TypeCount};
 use crate::text::{age, counted};
@@ -50,8 +48,6 @@ fn judge(facts: Facts<'_>) -> Judged {
         if let Some(why) = why_unserved(facts) {
             title = Some("no worker serves these jobs");
             parts.push(why);
-        } else {
-            parts.extend(why_probably_unserved(facts));
         }
         let oldest =
             facts.ready_types().max_by(|a, b| a.edge.unwrap_or(0.0).total_cmp(&b.edge.unwrap_or(0.0)));
@@ -72,7 +68,9 @@ fn judge(facts: Facts<'_>) -> Judged {
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
         // While other jobs are late, too, this type is one of the victims, unless it waits alone.
-        if title.is_some() || !facts.waits().latest.is_late() || is_one_type_late(facts) {
+        let is_blamed =
+            facts.causes().first().is_some_and(|it| it.blame == Blame::Problem(OtherProblem::Leftovers));
+        if title.is_some() || !facts.waits().latest.is_late() || is_blamed {
             culprits.extend(culprit);
         }
     }
@@ -101,18 +99,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
-    let explains_late_jobs = !facts.harms().has(Harm::Stopped) && is_one_type_late(facts);
-    super::as_cause_if(explains_late_jobs, judged.about(set))
-}
-
-/// Newer jobs of such a type wait, too, until the next job of another overtakes them.
-fn is_one_type_late(facts: Facts<'_>) -> bool {
-    facts.waits().latest.is_late() && facts.ready_types().any(|of| is_passed_over_alone(facts, of))
+    judged.about(set)
 }
 
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
-    let is_unserved = why_unserved(facts).is_some() || why_probably_unserved(facts).is_some();
-    forgotten(facts, if is_unserved { row } else { row.without(Remedy::StartWorker) })
+    forgotten(facts, if why_unserved(facts).is_some() { row } else { row.without(Remedy::StartWorker) })
 }
 
 /// The types whose oldest job is a leftover, and that should have a worker all the time.
@@ -123,24 +114,10 @@ fn types_left_behind(facts: Facts<'_>) -> Vec<&TypeCount> {
     facts.ready_types().filter(is_left).filter(|of| !facts.starts_on_demand(Some(&of.job_type))).collect()
 }
 
-/// For workers that say what they serve.
 fn why_unserved(facts: Facts<'_>) -> Option<String> {
     types_left_behind(facts)
         .into_iter()
         .find_map(|of| Some(format!("{}: {}", of.job_type, facts.why_unserved(&of.job_type)?)))
-}
-
-/// For workers that don't say what they serve.
-fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
-    for of in types_left_behind(facts) {
-        let Some(queue) = standing_queue(facts, &of.job_type, of.edge.unwrap_or(0.0)) else { continue };
-        let is_served = is_served(facts, &of.job_type)
-            || facts.leases().iter().any(|lease| lease.named_queue.as_deref() == Some(queue));
-        if !is_served {
-            return Some(format!("probably no worker serves the queue {queue}"));
-        }
-    }
-    None
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

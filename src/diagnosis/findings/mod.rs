@@ -41,7 +41,7 @@ pub(super) mod worker_gone;
 pub(super) mod worker_stuck;
 pub(super) mod workers_throttled;
 
-use crate::diagnosis::cause::answer::{Blame, Cause};
+use crate::diagnosis::cause::answer::{Blame, Cause, OtherProblem};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::finding::time_until_late;
@@ -49,6 +49,9 @@ use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict, finding};
 use crate::diagnosis::rule::policy::{Case, Policy};
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::workers::records::about_workers;
+use crate::diagnosis::words;
+use crate::text::rate;
 pub use notify_lock::describe_notify_lock;
 
 /// All findings. Problems that stop the queue come before problems that slow it down.
@@ -119,12 +122,55 @@ fn case_of_all_waiting(facts: Facts<'_>) -> Case {
     case
 }
 
-/// Lets a finding lead, with the level of the harm, if it's the reason why work is owed.
-fn as_cause_if(is_cause: bool, mut judged: Judged) -> Judged {
-    if is_cause && judged.verdict == Verdict::Bad {
-        judged.acts_as = Some(&type_waits::FINDING);
+/// The findings that word this blame. They lead, with the level of the harm.
+pub(super) fn findings_of(blame: &Blame) -> &'static [Finding] {
+    match blame {
+        Blame::Job => &[job_repeats::FINDING],
+        Blame::Problem(OtherProblem::Failures) => &[failing::FINDING],
+        Blame::Problem(OtherProblem::BlockedJobs) => &[jobs_blocked::FINDING],
+        Blame::Problem(OtherProblem::AbandonedLeases) => &[worker_gone::FINDING, leases_expired::FINDING],
+        Blame::Problem(OtherProblem::OverdueJobs) => &[scheduled_overdue::FINDING],
+        Blame::Problem(OtherProblem::SlowClaims) => &[claim_slow::FINDING],
+        Blame::Problem(OtherProblem::LongRuns) => &[job_runs_long::FINDING],
+        Blame::Problem(OtherProblem::Leftovers) => &[leftovers::FINDING],
+        Blame::InSlots(found) if found.runs.overrun > 0 => &[job_runs_long::FINDING],
+        _ => &[],
+    }
+}
+
+/// Whether a finding only says that jobs wait, and so folds under whatever is blamed for that.
+pub(super) fn is_symptom(finding: &Finding) -> bool {
+    finding.folds_under(&type_waits::FINDING)
+}
+
+/// Adds the words of the worst cause to a bad finding about waiting jobs.
+fn with_cause(facts: Facts<'_>, judged: Judged) -> Judged {
+    match facts.causes().first() {
+        Some(cause) => words::with_cause(cause, judged),
+        None => judged,
+    }
+}
+
+/// Makes a finding's evidence of the worst backlog. `late` is a type that's beyond its own limit, in words.
+fn with_backlog(facts: Facts<'_>, judged: Judged, late: Option<String>) -> Judged {
+    let causes = facts.causes();
+    let Some(cause) = causes.first().filter(|_| judged.verdict == Verdict::Bad) else {
+        return judged.because(facts.waiting());
+    };
+    let mut judged = words::backlog::with_backlog(cause, judged, late);
+    if cause.record.named_queue.is_none() && !cause.grows {
+        let (now, flow) = (facts.trend.now, &facts.sample.flow);
+        let arrived = now.arrived.or(flow.arrived.current().copied()).map_or_else(|| "—".to_owned(), rate);
+        judged.detail +=
+            &format!(" · {arrived} in, {}", facts.done_text(now.done.or(flow.done.current().copied())));
     }
     judged
+}
+
+/// What's known about the workers, unless the cause says that they're gone.
+fn about_other_workers(facts: Facts<'_>) -> String {
+    let are_gone = facts.causes().first().is_some_and(|cause| matches!(cause.blame, Blame::Workers { .. }));
+    if are_gone { String::new() } else { format!(" · {}", about_workers(facts)) }
 }
 
 /// Keeps an alert about stuck jobs up while one type holds the slots. Its slow runs end now and then, and may become usual.

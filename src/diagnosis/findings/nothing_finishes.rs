@@ -1,16 +1,14 @@
 //! Workers hold jobs but finish none, while more jobs wait or they keep taking new ones.
 
 use super::{Clues, Facts, Judged, Since, finding};
-use crate::diagnosis::cause::passed_over::do_jobs_only_run_elsewhere;
+use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows;
+use crate::diagnosis::records::evidence::StallKind;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::state::jobs::standstill::{Standstill, unusual_pause};
-use crate::diagnosis::state::limits::{is_expected_run, shortest_long_run};
 use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::diagnosis::words;
-use crate::model::Lease;
-use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S};
+use crate::model::constants::STOPPED_AFTER_S;
 use crate::text::{age, counted};
 
 finding! {
@@ -42,56 +40,32 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(running) = facts.at_work() else { return Judged::unread(&s.counts.running) };
     let figure = counted(running, "job");
-    let leases = facts.leases();
-    let is_done_seen = s.flow.done.current().is_some_and(|done| *done > 0.0);
-    let pile = piles_up(facts);
-    let is_expected = pile.is_none() && leases.iter().any(|lease| is_expected_run(facts, lease));
-    let still = pile.or_else(|| unusual_pause(facts, facts.waits().longest_free_s));
-    let Some(still) = still.filter(|still| still.seconds >= shortest_long_run(facts)) else {
+    let causes = facts.causes();
+    let Some((cause, stall)) = causes.first().and_then(|cause| Some((cause, cause.stall?))) else {
         return Judged::good(figure);
     };
-    // A job under a row lock of pgwake's worker ends at its time limit.
-    if running == 0 || is_done_seen || is_expected || facts.own_row_locks() > 0 {
-        return Judged::good(figure);
+    match stall.kind {
+        StallKind::NoStart => return Judged::good(figure),
+        StallKind::Undated => return Judged::not_applicable("the table doesn't say when jobs started"),
+        StallKind::NoEnd | StallKind::PilingUp => {}
     }
-    if pile.is_none() && do_jobs_only_run_elsewhere(facts, &facts.causes()) {
-        return Judged::good(figure);
-    }
-    if !still.is_proven && leases.iter().all(|lease| lease.since.is_none()) {
-        return Judged::not_applicable("the table doesn't say when jobs started");
-    }
+    let leases = facts.leases();
+    let is_ripe = facts.waits().latest.is_late() || stall.seconds > STOPPED_AFTER_S;
+    let are_gone = matches!(cause.blame, Blame::Workers { .. });
+    let mut evidence = Vec::from_iter(are_gone.then(|| START_WORKERS.to_owned()));
+    evidence.extend(restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe));
+    evidence
+        .extend([format!("{figure} running, none finished for {}", age(stall.seconds)), facts.waiting()]);
+    let title = are_gone.then_some("the workers have probably gone");
+    let judged =
+        Judged { title, ..Judged::bad(figure) }.pending_until(is_ripe).because(evidence.join(" · "));
     let longest = leases.iter().min_by_key(|lease| (lease.known_start().is_none(), lease.known_start()));
-    let departure = facts.about_missing_workers();
-    let title = departure.is_some().then_some("the workers have probably gone");
-    let departure = departure.map_or_else(String::new, |text| format!("{text} · {START_WORKERS} · "));
-    let is_ripe = facts.waits().latest.is_late() || still.seconds > STOPPED_AFTER_S;
-    let restart = restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe);
-    let restart = restart.map_or_else(String::new, |advice| format!("{advice} · "));
-    let judged = Judged { title, ..Judged::bad(figure.clone()) }.pending_until(is_ripe).because(format!(
-        "{departure}{restart}{figure} running, none finished for {} · {}",
-        age(still.seconds),
-        facts.waiting()
-    ));
-    words::with_cause(facts, words::with_job(judged, longest))
+    words::with_cause(cause, words::with_job(judged, longest))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    match piles_up(clues.facts) {
-        Some(pile) => clues.ago(pile.seconds),
-        None => clues.quiet_for(None).or_else(|| clues.standstill_start()),
+    match clues.facts.records().obstacles.stall {
+        Some(stall) if stall.kind == StallKind::PilingUp => clues.ago(stall.seconds),
+        _ => clues.quiet_for(None).or_else(|| clues.standstill_start()),
     }
-}
-
-/// Jobs that have only started since the last one finished. No job waits then, as in a library where a failed job keeps its lease.
-fn piles_up(facts: Facts<'_>) -> Option<Standstill> {
-    let since = facts.sample.activity.pace.as_ref()?.only_restarts_since?;
-    let mut starts: Vec<_> = facts
-        .leases()
-        .iter()
-        .filter(|lease| !is_expected_run(facts, lease))
-        .filter_map(Lease::known_start)
-        .collect();
-    starts.retain(|start| *start > since);
-    let seconds = (facts.sample.taken_at - *starts.iter().min()?).as_seconds_f64();
-    (starts.len() as u64 >= MANY_HELD).then_some(Standstill { seconds, is_proven: true })
 }

@@ -1,13 +1,12 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::records::evidence::{Stall, StallKind};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
-use crate::diagnosis::state::jobs::standstill::about_usual_pause;
+use crate::diagnosis::state::jobs::standstill::{Standstill, about_usual_pause};
 use crate::diagnosis::state::wake_ups::missing_link::about_unheard_wake_ups;
-use crate::diagnosis::state::workers::records::{about_workers, is_none_ready_to_claim};
 use crate::diagnosis::state::workers::signs_of_life::{about_refused_claims, has_heartbeat_in};
-use crate::diagnosis::words;
 use crate::model::{JobMatch, JobState};
 use crate::text::age;
 
@@ -36,31 +35,25 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !s.vitals.oldest_ready.is_current() {
         return Judged::not_applicable("the age of the oldest ready job is unknown");
     }
-    // Then another finding says more.
-    if facts.at_work() > Some(0) || is_none_ready_to_claim(facts) {
-        return Judged::good("no");
-    }
-    let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
-        return Judged::good("no");
-    };
-    let are_missing = facts.about_missing_workers().is_some();
-    let has_beaten = has_heartbeat_in(facts, still) && !are_missing;
+    let stall = facts.records().obstacles.stall.filter(|stall| stall.kind == StallKind::NoStart);
+    let Some(Stall { seconds, .. }) = stall else { return Judged::good("no") };
+    let still = Standstill { seconds, is_proven: true };
     let unheard = about_unheard_wake_ups(facts).map_or_else(String::new, |text| format!(" · {text}"));
-    let mut evidence =
-        vec![format!("none has started for {}{unheard}", age(still.seconds)), facts.waiting()];
-    // Workers that have left are the cause.
-    evidence.insert(if are_missing { 0 } else { 2 }, about_workers(facts));
+    let (workers, pause) = (super::about_other_workers(facts), about_usual_pause(facts));
+    let mut detail =
+        format!("none has started for {}{unheard} · {}{workers}{pause}", age(seconds), facts.waiting());
+    let has_beaten = has_heartbeat_in(facts, still) && facts.about_missing_workers().is_none();
     let mut title = has_beaten.then_some("workers are alive, but take no job");
     if let Some(refusals) = about_refused_claims(facts, still) {
-        evidence.insert(0, refusals);
+        detail = format!("{refusals} · {detail}");
         title = Some("claims probably fail");
     }
-    let judged = Judged { title, ..Judged::bad(age(still.seconds)) }
+    let judged = Judged { title, ..Judged::bad(age(seconds)) }
         .pending_until_late(facts)
         .about(JobMatch::in_state(JobState::Ready))
-        .because(format!("{}{}", evidence.join(" · "), about_usual_pause(facts)))
+        .because(detail)
         .advising(facts.on_demand_advice());
-    words::with_cause(facts, judged)
+    super::with_cause(facts, judged)
 }
 
 /// A hand-written table never proves that its workers are gone.

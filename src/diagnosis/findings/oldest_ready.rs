@@ -1,9 +1,8 @@
 //! A job has been due for longer than the limit.
 
-use super::{Facts, Judged, Verdict, figures, finding};
+use super::{Facts, Judged, Verdict, figures, finding, with_backlog};
 use crate::diagnosis::records::late_restart_s;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::words::backlog::with_backlog;
 use crate::text::age;
 
 finding! {

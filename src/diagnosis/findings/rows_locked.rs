@@ -1,11 +1,10 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, finding};
-use crate::diagnosis::cause::session::hung_relay;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{Summary, offer_to_end};
-use crate::diagnosis::state::jobs::row_locks::{is_in_time, may_be_lease};
+use crate::diagnosis::state::jobs::row_locks::{hung_relay, is_in_time, may_be_lease};
 use crate::model::{LockedRows, Quality, RowLocker, Trouble, locker_name};
 use crate::text::{ago, counted};
 

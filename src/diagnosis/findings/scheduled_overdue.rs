@@ -1,7 +1,6 @@
 //! Scheduled jobs are past their time, and the process that should make them ready hasn't.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::remedy::{Remedy, can_run_overdue};
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::workers::records::{about_mover, mover_status};
@@ -38,13 +37,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let jobs = format!("{}{}", if overdue.more { "≥" } else { "" }, counted(overdue.jobs, "job"));
     let late = age(overdue.longest_s);
-    let judged = Judged::bad(format!("{jobs}, {late}"))
+    Judged::bad(format!("{jobs}, {late}"))
         .blaming(mover_status(facts).map(|w| Culprit::Worker(w.name)))
         .about(overdue_jobs(facts))
         .because(format!("{} · {jobs} up to {late} late", about_mover(facts)))
-        .pending_until(overdue.longest_s > facts.wait_limit(None));
-    let does_harm = facts.harms().has(Harm::Stopped) || facts.harms().has(Harm::VeryLate);
-    super::as_cause_if(!facts.waits().latest.is_late() && does_harm, judged)
+        .pending_until(overdue.longest_s > facts.wait_limit(None))
 }
 
 /// In some libraries, "run now" only sets the time, and the job waits for the same process as before.

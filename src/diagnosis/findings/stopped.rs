@@ -6,7 +6,6 @@ use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::rule::by_queue::ByQueue;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::state::jobs::type_flow::probably_moves;
-use crate::diagnosis::state::workers::records::about_workers;
 use crate::diagnosis::words;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{JobMatch, JobState, Quality};
@@ -39,7 +38,7 @@ pub(super) struct Stop {
 }
 
 /// The table, or else the named queue that has stood for longest.
-pub(super) fn worst(facts: Facts<'_>) -> Option<Stop> {
+fn worst(facts: Facts<'_>) -> Option<Stop> {
     let mut worst: Option<Stop> = None;
     for (record, ruling) in facts.records().all().zip(facts.harms().rulings()) {
         let Some(seconds) = ruling.stopped_s else { continue };
@@ -69,7 +68,7 @@ fn judge_table(facts: Facts<'_>) -> Judged {
     let time = age(stop.seconds);
     if let Some(name) = &stop.named_queue {
         let evidence = format!("no sign of work in {} for {time}", words::describe_queue(name));
-        return words::with_cause(facts, Judged::bad(time).because(evidence));
+        return super::with_cause(facts, Judged::bad(time).because(evidence));
     }
     let mut owed = match facts.sample.counts.running.current() {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
@@ -85,9 +84,9 @@ fn judge_table(facts: Facts<'_>) -> Judged {
     let title = probably_moves(facts).then_some("no job is seen to succeed");
     let judged = Judged { title, ..Judged::bad(time.clone()) }
         .about(JobMatch::in_state(JobState::Ready))
-        .because(format!("no sign of work for {time} · {owed} · {}", about_workers(facts),))
+        .because(format!("no sign of work for {time} · {owed}{}", super::about_other_workers(facts)))
         .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)));
-    words::with_cause(facts, judged)
+    super::with_cause(facts, judged)
 }
 
 fn judge_without_stop(facts: Facts<'_>) -> Judged {

@@ -1,12 +1,11 @@
 //! Harm: a job has waited ten times its limit, and the backlog won't be gone soon.
 
-use super::{Clues, Facts, Judged, Since, Verdict, finding};
+use super::{Clues, Facts, Judged, Since, Verdict, finding, with_backlog};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::by_queue::ByQueue;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::words::backlog::with_backlog;
 use crate::model::constants::VERY_LATE;
 use crate::text::age;
 

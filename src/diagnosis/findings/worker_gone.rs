@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::{Clues, Facts, Judged, Since, finding};
-use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rescue::about_wait_for_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::state::workers::records::{why_deaths_are_unseen, why_heartbeats_are_unread};
@@ -71,15 +70,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let detail = format!("{} · {whose} can't run {until}{others}", facts.about_death(leases[0]));
     let title = (!death.is_proven()).then_some("a silent worker holds jobs");
     let judged = Judged { title, ..Judged::bad(jobs) }.because(detail).about_leases(facts);
-    let judged = with_job(judged, leases.first().copied());
-    super::as_cause_if(
-        stuck::is_owed_for(
-            facts,
-            facts.causes().first(),
-            &Vec::from_iter(orphans.values().flatten().copied()),
-        ),
-        judged,
-    )
+    with_job(judged, leases.first().copied())
 }
 
 /// The earliest last sign of life among the dead workers that hold jobs.

@@ -7,9 +7,9 @@ use chrono::{DateTime, Utc};
 use super::failures::with_failures;
 use super::long_runs::{self, LongRun};
 use super::queues::{Queues, Waiting};
-use super::record::{Debt, Owed, Records, Wait, WorkRecord};
+use super::record::{Debt, Owed, Records, Wait, Waits, WorkRecord};
 use super::stuck::{Running, late_restart_s, owe_for_leases};
-use super::waits::Waits;
+use super::{obstacles, piles, runs};
 use crate::diagnosis::leases::standing::LeaseJudge;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::deaths::{death_share, failed_runs_in_a_row, spread_deaths};
@@ -58,14 +58,21 @@ pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
             }
             None => add_pace_of_table(&mut record, &table),
         }
+        record.pile = piles::of_queue(facts, &record, queue, &table.pile);
         named_queues.push(record);
     }
+    let is_owed =
+        named_queues.iter().chain([&table]).any(|it| it.owed_for_s > Some(facts.shortest_patience(None)))
+            || waits.all.iter().any(Wait::is_late);
     let is_any_late = table.waits.iter().any(Wait::is_late);
     let ready = facts.backlog.and_then(|backlog| backlog.ready.current());
     Records {
         types: of_types(facts, &waits, &long_runs),
         why_unread: why_unread.filter(|_| is_any_late),
         may_lack_queues: is_any_late && ready.is_some_and(|ready| ready.more || ready.is_sampled()),
+        runs: if is_owed { runs::find(facts, &mut judge) } else { Vec::new() },
+        has_several_queues: named_queues.len() > 1 || !facts.sample.activity.named_queues.is_empty(),
+        obstacles: obstacles::find(facts),
         table,
         named_queues,
     }
@@ -126,6 +133,7 @@ fn of_table<'a>(
     if record.without_success_s() <= STOPPED_AFTER_S {
         record.worked_off_in_s = facts.worked_off_in_s();
     }
+    record.pile = piles::of_table(facts, &record);
     record.may_show_work = known_since.is_some() || record.without_success_s() < JUST_NOW_S;
     record
 }

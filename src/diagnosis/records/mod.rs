@@ -6,11 +6,15 @@
 //! Example: 900 mails have waited for up to 30 minutes in `default`, and a report runs in `reports`. The record of `default` has
 //! a wait of 1,800 s, a last success of 1,800 s ago, and no long run. The record of `reports` has the long run.
 
+pub(crate) mod evidence;
 mod failures;
 mod long_runs;
 mod make;
+mod obstacles;
+mod piles;
 mod queues;
 pub(crate) mod record;
+mod runs;
 mod stuck;
 pub(in crate::diagnosis) mod waits;
 

@@ -2,8 +2,9 @@
 
 use serde::Serialize;
 
+use super::evidence::{Obstacles, Pile, Runs};
 use crate::model::constants::WAITS_S;
-use crate::model::{Proof, text_enum};
+use crate::model::{Proof, Quality, TypeCount, text_enum};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Records {
@@ -19,6 +20,14 @@ pub(crate) struct Records {
     /// Whether jobs are late, and so many are ready that some named queues may have no record.
     #[serde(skip)]
     pub may_lack_queues: bool,
+    /// Whether the table is known to have more than one named queue.
+    #[serde(skip)]
+    pub has_several_queues: bool,
+    /// Empty until work has been owed for more than a moment.
+    #[serde(skip)]
+    pub runs: Vec<Runs>,
+    #[serde(skip)]
+    pub obstacles: Obstacles,
 }
 
 impl Records {
@@ -37,6 +46,12 @@ impl Records {
 pub(crate) struct Wait {
     /// `None` if it wasn't read.
     pub job_type: Option<String>,
+    /// The type's row, whose age may be that of a leftover.
+    pub count: Option<TypeCount>,
+    /// Of `jobs`.
+    pub quality: Quality,
+    /// Whether most of them have failed, and have kept their place in the line.
+    pub do_retry_in_line: bool,
     /// Its place in [`Records::named_queues`].
     pub queue: Option<usize>,
     pub jobs: u64,
@@ -59,6 +74,27 @@ impl Wait {
 
     pub(crate) fn is_late(&self) -> bool {
         self.seconds > self.limit_s
+    }
+}
+
+/// The only answer to how long jobs have waited. The rest of the records builds on it.
+#[derive(Debug, Default)]
+pub(in crate::diagnosis) struct Waits {
+    /// The one that's furthest beyond its limit comes first.
+    pub all: Vec<Wait>,
+    /// The first of those that's of ready jobs. Without any, it has no seconds, and the table's limit.
+    pub latest: Wait,
+    /// Of the ready jobs. It proves no absence: see `Facts::blind_spot`.
+    pub longest_s: f64,
+    /// The same without the jobs that are blocked or unclaimable.
+    pub longest_free_s: f64,
+    /// The places of the named queues that have a leftover.
+    pub(super) with_leftovers: Vec<Option<usize>>,
+}
+
+impl Waits {
+    pub(in crate::diagnosis) fn of_type(&self, job_type: &str) -> Option<&Wait> {
+        self.all.iter().find(|wait| wait.job_type.as_deref() == Some(job_type))
     }
 }
 
@@ -100,6 +136,8 @@ pub(crate) struct WorkRecord {
     /// The one that's furthest beyond its limit comes first. A type's record has none.
     #[serde(skip)]
     pub waits: Vec<Wait>,
+    #[serde(skip)]
+    pub pile: Pile,
     /// Whether its oldest jobs are leftovers, which are in none of its figures.
     #[serde(skip)]
     pub has_leftovers: bool,
@@ -200,6 +238,11 @@ impl WorkRecord {
     /// Seconds for which work has been owed, and no job has succeeded.
     pub(crate) fn without_success_s(&self) -> f64 {
         self.since_success_s().min(self.owed_for_s.unwrap_or(0.0))
+    }
+
+    /// Whether its last success was seen or recorded, and isn't only one that can't be ruled out.
+    pub(crate) fn has_seen_work(&self) -> bool {
+        self.last_success_s.is_some() && self.proof != Some(Proof::NotRuledOut)
     }
 
     /// Infinite if no success is known.

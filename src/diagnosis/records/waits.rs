@@ -10,26 +10,11 @@ use chrono::TimeDelta;
 
 use super::long_runs::is_long;
 use super::queues::{Queues, Waiting};
-use super::record::Wait;
+use super::record::{Wait, Waits};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::leftovers::{are_jobs_held_back, first_in_line_s};
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS, SAME_AGE_S, STOPPED_AFTER_S, WAITS_S};
-use crate::model::{Pace, TypeCount};
-
-/// The only answer to how long jobs have waited. The rest of the records builds on it.
-#[derive(Debug, Default)]
-pub(in crate::diagnosis) struct Waits {
-    /// The one that's furthest beyond its limit comes first.
-    pub all: Vec<Wait>,
-    /// The first of those that's of ready jobs. Without any, it has no seconds, and the table's limit.
-    pub latest: Wait,
-    /// Of the ready jobs. It proves no absence: see [`Facts::blind_spot`].
-    pub longest_s: f64,
-    /// The same without the jobs that are blocked or unclaimable.
-    pub longest_free_s: f64,
-    /// The places of the named queues that have a leftover.
-    pub(super) with_leftovers: Vec<Option<usize>>,
-}
+use crate::model::{Pace, Quality, TypeCount};
 
 /// A type whose oldest row says nothing about its wait.
 #[derive(Clone, Copy)]
@@ -131,15 +116,15 @@ fn mark_leftovers(facts: Facts<'_>, queue: &Waiting<'_>, waits: &mut [Wait]) {
 }
 
 impl Waits {
-    pub(in crate::diagnosis) fn of_type(&self, job_type: &str) -> Option<&Wait> {
-        self.all.iter().find(|wait| wait.job_type.as_deref() == Some(job_type))
-    }
-
     fn add(&mut self, facts: Facts<'_>, of: &TypeCount, queue: &Waiting<'_>, seconds: f64) {
         let limit_s = facts.wait_limit(Some(&of.job_type));
         let seconds = since_resume_s(facts, &of.job_type, seconds);
+        let ready = facts.backlog.and_then(|backlog| backlog.ready.value());
         self.all.push(Wait {
             job_type: Some(of.job_type.clone()),
+            count: Some(of.clone()),
+            quality: ready.map_or(Quality::Exact, |ready| ready.quality_of(&of.key)),
+            do_retry_in_line: facts.sample.ways.is_hand_written && of.retrying * 2 > of.jobs,
             queue: queue.place,
             jobs: of.jobs,
             seconds,

@@ -399,8 +399,8 @@ pub struct Judged {
     pub(in crate::diagnosis) set: Option<JobMatch>,
     pub(in crate::diagnosis) gap: Option<Gap>,
     pub(in crate::diagnosis) case: Case,
-    /// A finding whose consequences it explains, too, in this case.
-    pub(in crate::diagnosis) acts_as: Option<&'static Finding>,
+    /// Whether the table of culprits blames it for the jobs that wait.
+    pub(in crate::diagnosis) is_cause: bool,
     /// Whether it's about another named queue than the worst, and so explains nothing there.
     pub(in crate::diagnosis) is_elsewhere: bool,
     /// Whether it only counts what has happened, and that has stopped.
@@ -409,8 +409,6 @@ pub struct Judged {
     pub(in crate::diagnosis) is_flood: bool,
     /// Whether its jobs are a backlog that will be gone within the hour.
     pub(in crate::diagnosis) is_shrinking: bool,
-    /// Whether it has led the verdict of the last sample.
-    pub(in crate::diagnosis) has_led: bool,
     /// Only for a harm.
     pub(in crate::diagnosis) by_queue: Option<ByQueue>,
     /// The waiting jobs that its words are about.
@@ -454,12 +452,11 @@ impl Judged {
             set: None,
             gap: None,
             case: Case::default(),
-            acts_as: None,
+            is_cause: false,
             is_elsewhere: false,
             is_over: false,
             is_flood: false,
             is_shrinking: false,
-            has_led: false,
             by_queue: None,
             waiting: None,
             ignored: None,

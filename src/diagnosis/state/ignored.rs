@@ -23,7 +23,8 @@ pub(in crate::diagnosis) fn without_ignored<T>(
     keep_running(&mut sample, &counts);
     keep_failures(&mut sample, &counts);
     sample.ways.limits.retain(|own| own.job_type.as_deref().is_none_or(counts));
-    let memo = Memo::with(facts.roster());
+    let mut memo = Memo::with(facts.roster());
+    memo.earlier_causes = facts.memo.map(|memo| memo.earlier_causes.clone()).unwrap_or_default();
     judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: Some(&memo), ..facts })
 }
 

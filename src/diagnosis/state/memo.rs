@@ -7,8 +7,7 @@ use parking_lot::Mutex;
 use super::series::{Heard, Trend};
 use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::harm::Harms;
-use crate::diagnosis::records::record::Records;
-use crate::diagnosis::records::waits::Waits;
+use crate::diagnosis::records::record::{Records, Waits};
 use crate::model::{Backlog, Roster, Sample};
 
 /// Tells whether a queue's data is still the same. It keeps the data's address from being used again.

@@ -107,6 +107,9 @@ pub struct Trend {
     pub has_shrunk: bool,
     /// Whether nearly all of the recent growth came at once.
     pub is_burst: bool,
+    /// Whether `now` may still count seconds in which nothing got done.
+    #[doc(hidden)]
+    pub has_stood: bool,
 }
 
 /// Summary of the wake-ups that pgwake recently received for a queue.
@@ -374,7 +377,15 @@ impl Series {
                 .and_then(|from| self.ready_growth(from))
                 .is_some_and(|jobs| jobs < 0.0),
             is_burst: self.is_burst(now),
+            has_stood: self.has_stood(now),
         }
+    }
+
+    /// Whether nothing got done in the span before that of the rates.
+    fn has_stood(&self, now: Duration) -> bool {
+        let recent = self.points.iter().rev().take_while(|point| point.at + RATE_SPAN * 2 > now);
+        let mut before = recent.filter(|point| point.at + RATE_SPAN <= now).peekable();
+        before.peek().is_some() && before.all(|point| point.values[Curve::Done as usize] == Some(0.0))
     }
 
     fn is_burst(&self, now: Duration) -> bool {

@@ -258,21 +258,25 @@ fn unbroken_ids_prove_that_every_job_fails_where_successes_are_deleted() {
 }
 
 #[test]
-fn an_overload_falls_behind_until_its_backlog_has_shrunk_for_a_while() {
+fn an_overload_falls_behind_until_its_backlog_has_shrunk_by_ten_jobs() {
     let mut model =
         Model::new(Setting { keeps_done: true, reads_sequence: true, run_s: 1, ..Setting::default() }, 1);
     model.watcher.interval_s = 1;
     run(&mut model, 60, &[Level::Ok]);
-    let mut names = Vec::new();
-    // Two more jobs come in each second, with breaks in which the backlog shrinks.
+    let mut titles = Vec::new();
+    // Two more jobs come in each second, with short breaks in which the backlog shrinks.
     for second in 0..100 {
-        for _ in 0..if second % 40 < 20 { 2 } else { 0 } {
+        for _ in 0..if second % 20 < 16 { 2 } else { 0 } {
             model.add(0);
         }
-        names.push(model.step_by(1).name);
+        titles.push(model.step_by(1).headline);
     }
-    names.dedup();
-    assert_eq!(names, ["healthy", "falling-behind"]);
-    let after: Vec<&str> = (0..45).map(|_| model.step_by(1).name).collect();
-    assert_eq!([after[25], after[44]], ["falling-behind", "catching-up"]);
+    titles.dedup();
+    assert_eq!(titles, ["healthy", "falling behind"]);
+    let most = model.ready().len();
+    for _ in 0..45 {
+        let verdict = model.step_by(1);
+        assert!(verdict.headline != "falling behind" || model.ready().len() + 10 > most, "{verdict:?}");
+    }
+    assert!(model.ready().len() + 10 <= most);
 }

@@ -10,9 +10,10 @@ use crate::model::text_enum::text_enum;
 text_enum! {
     mark:
     /// How exact a value is. `mark()` returns the prefix to display with the value, as in `≥10,000` or `~250`.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
     pub enum Quality {
+        #[default]
         Exact = "",
         /// A lower bound, for example because counting stopped at its limit.
         AtLeast = "≥",

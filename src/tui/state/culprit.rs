@@ -86,7 +86,12 @@ pub(super) fn select_for_verdict(app: &mut App, action: Action, now: Now) {
         |row: &&Problem| row.until.is_none() && row.finding.actions().any(|named| named == action);
     let selected = app.selected_problem().filter(|row| is_offered(row) || is_named(row));
     let mut rows = selected.into_iter().chain(app.problem_lines.iter().filter(is_offered));
-    if let Some(aim) = rows.find_map(|row| aim_of(app, &row.summary.culprits, action)) {
+    // If nobody is blamed, the latest jobs are the ones to look at.
+    let latest = |row: &Problem| Some(Culprit::Type(row.summary.waiting.as_ref()?.types.first()?.clone()));
+    let aim_of_row = |row: &Problem| {
+        aim_of(app, &row.summary.culprits, action).or_else(|| aim_of(app, &[latest(row)?], action))
+    };
+    if let Some(aim) = rows.find_map(aim_of_row) {
         app.notice = None;
         select(app, aim, now);
     }

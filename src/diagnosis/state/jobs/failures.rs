@@ -9,9 +9,7 @@ use crate::diagnosis::state::jobs::deaths::{spread_deaths, steady_deaths};
 use crate::model::constants::{
     DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, LAST_JOBS, PROBABLE_SHARE, STOPPED_AFTER_S,
 };
-use crate::model::{
-    Attempts, Deaths, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble, TypeCount,
-};
+use crate::model::{Attempts, Deaths, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
 use crate::text::{age, ago, count};
 
 #[derive(Clone, Debug)]
@@ -87,14 +85,6 @@ impl<'a> Facts<'a> {
         let lacks_jobs = activity.pace.as_ref().is_some_and(|pace| pace.lacks_jobs);
         is_cut && is_recorded || activity.successes.untyped.is_some() || lacks_jobs && !is_recorded
     }
-}
-
-/// Whether most ready jobs of a type have failed, and that warns. In a table without a due time, they keep their age.
-pub(in crate::diagnosis) fn keeps_failing_in_line(facts: Facts<'_>, of: &TypeCount) -> bool {
-    let warns = |job_type| facts.failures_of(job_type).is_some_and(|it| it.weight >= Weight::Failing);
-    facts.sample.ways.is_hand_written
-        && of.retrying * 2 > of.jobs
-        && (warns(Some(&of.job_type)) || warns(None))
 }
 
 pub(in crate::diagnosis) fn read_ago_s(facts: Facts<'_>) -> f64 {

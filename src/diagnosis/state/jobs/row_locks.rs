@@ -135,3 +135,18 @@ fn first_blocker<'a>(sessions: &'a [Session], waiter: &Session) -> Option<&'a Se
     }
     None
 }
+
+/// A row lock that's a lease is normal for as long as a run may take. But once other jobs are late, and none has finished for as
+/// long, the holder of the oldest lock hangs, however few rows it has.
+pub(in crate::diagnosis) fn hung_relay(facts: Facts<'_>) -> Option<&RowLocker> {
+    let late = &facts.waits().latest;
+    if !late.is_late() || facts.quiet_s().is_some_and(|quiet_s| quiet_s <= late.limit_s) {
+        return None;
+    }
+    let holds_jobs =
+        |locker: &&RowLocker| locker.rows > 0 && may_be_lease(facts, locker) && !locker.is_own_job();
+    let held_s = |locker: &RowLocker| locker.seconds.unwrap_or(0.0);
+    let oldest =
+        facts.sample.row_lockers().filter(holds_jobs).max_by(|a, b| held_s(a).total_cmp(&held_s(b)))?;
+    (held_s(oldest) > late.limit_s).then_some(oldest)
+}

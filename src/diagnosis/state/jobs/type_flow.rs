@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{RECORDED_RUNS, SEEN_RUNS, STOPPED_AFTER_S};
-use crate::model::{Lease, SeenRuns, Slowed, TypeOutcomes};
+use crate::model::{SeenRuns, Slowed, TypeOutcomes};
 
 /// All times are in seconds.
 #[derive(Clone, Copy, Debug)]
@@ -93,14 +93,14 @@ pub(in crate::diagnosis) fn types_that_ran(facts: Facts<'_>) -> impl Iterator<It
     recorded.chain(seen_types(facts).iter().map(|seen| seen.job_type.as_str()))
 }
 
-/// A job that has ended in that time may have started before it.
-pub(in crate::diagnosis) fn has_started_within(facts: Facts<'_>, job_type: &str, seconds: f64) -> bool {
+/// A run of this type began within these seconds. One that has ended may have taken as long as the longest.
+pub(in crate::diagnosis) fn started_s(facts: Facts<'_>, job_type: &str) -> Option<f64> {
     let flow = facts.flow_of(job_type);
-    let is_new =
-        |lease: &Lease| lease.known_run_s(facts.sample.taken_at).is_some_and(|run_s| run_s < seconds);
-    let ended_ago_s = recorded_end_s(facts, job_type).or(flow.ran_ago_s);
-    ended_ago_s.is_some_and(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0) < seconds)
-        || facts.leases().iter().any(|lease| lease.job_type == job_type && is_new(lease))
+    let interval_s = facts.sample.cost.interval_ms as f64 / 1e3;
+    let ended_ago_s = recorded_end_s(facts, job_type).or(flow.ran_ago_s.map(|ago_s| ago_s + interval_s));
+    let own = facts.leases().iter().filter(|lease| lease.job_type == job_type);
+    let runs_s = own.filter_map(|lease| lease.known_run_s(facts.sample.taken_at));
+    runs_s.chain(ended_ago_s.map(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0))).reduce(f64::min)
 }
 
 /// Seconds since the type's last end, if the table records all. A lease is seen to go up to one sample later.
