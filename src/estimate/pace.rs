@@ -351,8 +351,10 @@ impl Progress {
             self.shrinking.forget_counts();
         }
         let rate = self.shrinking.update(sample, &front, ends);
-        // Jobs that fail leave the line, too.
-        rate.filter(|_| !self.do_all_fail(sample))
+        // Jobs that fail leave the line, too. And a job that starts again and again looks like a quick run.
+        let only_restarts =
+            self.last_restart.is_some() && self.last_work.is_none() && self.last_vanishing.is_none();
+        rate.filter(|_| !self.do_all_fail(sample) && !only_restarts)
     }
 
     /// While jobs are late without a break: when the first of them became due.

@@ -3,6 +3,7 @@
 use super::missed_reads::makes_unknown;
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{job_runs_long, no_success};
+use crate::diagnosis::harm::Excuse;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Level, Verdict};
@@ -100,7 +101,10 @@ impl Health {
                 self.too_early().is_some()
                     || matches!(why_wait_is_unknown(facts), Some(Trouble::NotApplicable(_)))
             }
-            Level::Warn => may_show_successes(facts),
+            Level::Warn => {
+                let is_worked_off = facts.harms().table.excuse == Some(Excuse::WorkedOff);
+                may_show_successes(facts) || is_worked_off && !facts.records().table.has_seen_work()
+            }
             Level::Critical => {
                 let has_critical_cause = verdicts.all().any(|(finding, judged)| {
                     finding.level == Level::Critical && !finding.is_harm() && judged.verdict == Verdict::Bad

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::diagnosis::assessment::Assessment;
 use crate::diagnosis::harm::{Excuse, Ruling};
 use crate::diagnosis::records::record::{Owed, WorkRecord};
+use crate::model::constants::SMALLEST_BACKLOG;
 use crate::text::{age, ago, counted};
 
 const MOST_QUEUES: usize = 3;
@@ -82,13 +83,17 @@ fn describe(name: &str, work: &WorkRecord, excuse: Option<Excuse>) -> String {
         (Some(_), Some(seconds)) => parts.push(format!("last success {}", ago(seconds))),
         (Some(_), None) => {}
     }
-    if let Some(seconds) = work.worked_off_in_s {
+    // The forecast of a first look may rest on the running jobs alone.
+    let is_backlog = work.pile.jobs >= SMALLEST_BACKLOG || excuse == Some(Excuse::WorkedOff);
+    if let Some(seconds) = work.worked_off_in_s.filter(|_| is_backlog && work.has_seen_work()) {
         parts.push(format!("worked off in about {}", age(seconds)));
     }
     if work.job_type.is_some() && work.has_usual_long_run {
         parts.push(format!("a job runs that may take {}", age(work.long_run_s)));
     }
-    if let Some(excuse) = excuse {
+    if excuse == Some(Excuse::WorkedOff) && !work.has_seen_work() {
+        parts.push("excused for now: the first jobs run, but none has been seen to end".to_owned());
+    } else if let Some(excuse) = excuse {
         parts.push(format!("excused: {}", excuse.describe()));
     }
     if let Some(share) = work.failed_share {
