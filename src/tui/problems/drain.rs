@@ -1,8 +1,8 @@
 //! What the verdict says while the dashboard's own worker drains the shown queue. It changes no level.
 
 use crate::config::keys::Action;
-use crate::diagnosis::Diagnosis;
 use crate::diagnosis::views::statements;
+use crate::diagnosis::{Diagnosis, Problem};
 use crate::model::{DrainProgress, Embedded};
 use crate::text::{clean, count, counted};
 use crate::tui::Ui;
@@ -10,6 +10,13 @@ use crate::tui::Ui;
 /// A backlog also shrinks if its jobs fail, so a drain isn't called "catching up".
 pub(super) fn title(ui: Ui<'_>, verdict: &Diagnosis) -> Option<&'static str> {
     (verdict.name == "catching-up" && progress(ui).is_some()).then_some("draining")
+}
+
+/// If no job starts because the drain leaves them all alone, its worker isn't at fault.
+pub(super) fn title_of_row(ui: Ui<'_>, row: &Problem) -> Option<&'static str> {
+    let skipped = skipped_jobs(ui, progress(ui)?);
+    let ready = *ui.app.sample()?.counts.ready.exact_value()?;
+    (row.is_standstill() && (1..=skipped).contains(&ready)).then_some("only skipped jobs are left")
 }
 
 /// The most important comes first, because the others may not fit.

@@ -71,7 +71,7 @@ impl Entry {
             level: (!row.is_quiet()).then(|| row.level()),
             is_pending: row.stage == Stage::Pending,
             title: shorten_middle(
-                &ui.app.with_short_types(&summary.title),
+                &ui.app.with_short_types(drain::title_of_row(ui, row).unwrap_or(&summary.title)),
                 usize::from(columns / 2).max(36),
             ),
             beside,
