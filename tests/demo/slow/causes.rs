@@ -62,7 +62,7 @@ async fn the_table_is_locked() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
     client.batch_execute("begin; lock table pgwake.jobs in access exclusive mode").await.unwrap();
-    queue.names("table-locked", CRITICAL).await;
+    queue.names("table-locked", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -68,7 +68,7 @@ async fn check_is_never_ok_when_it_cannot_read_the_queue() {
     says(&run(&["check", database().await.conninfo()], &[], ""), 3, "found no job queue");
     let client = db.connect().await;
     sql(&client, "begin; lock table pgwake.jobs in access exclusive mode").await;
-    says(&run(&["check", "--profile", "jobs", db.conninfo()], &[], ""), 2, "jobs: table locked, by pid ");
+    says(&run(&["check", "--profile", "jobs", db.conninfo()], &[], ""), 1, "jobs: table locked, by pid ");
     sql(&client, "rollback").await;
     says(
         &run(&["check", "--profile", "jobs", db.conninfo(), "-t", "1ms"], &[], ""),
@@ -127,7 +127,7 @@ async fn a_library_table_that_is_locked_at_startup_is_reported_not_skipped() {
     migrate_in(&db).await;
     let client = db.connect().await;
     sql(&client, "begin; lock table river_job in access exclusive mode").await;
-    says(&run(&["check", db.conninfo()], &[], ""), 2, "river: table locked, by pid ");
+    says(&run(&["check", db.conninfo()], &[], ""), 1, "river: table locked, by pid ");
 }
 
 #[tokio::test]
