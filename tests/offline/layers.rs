@@ -452,7 +452,7 @@ fn sources_named(all: &Sources) -> Vec<String> {
         // That one only adds a remark to a text.
         let code = code.replace(char::is_whitespace, "").replace(".ways.with_lease_assumption", "");
         // The records of the first stage have chosen among the sources already.
-        let code = code.replace(".records()", "");
+        let code = code.replace(".records()", "").replace("cause.record", "");
         found.extend(
             EVIDENCE.iter().filter(|word| code.contains(*word)).map(|word| format!("{module}: {word}")),
         );

@@ -58,9 +58,12 @@ pub(super) fn queue(line: Line<'_>) -> Option<Blame> {
     }
     let others = line.records.named_queues.iter().filter(|it| it.named_queue != record.named_queue);
     let mut runs_elsewhere = line.records.runs.iter().filter(|runs| runs.named_queue != record.named_queue);
+    // Stuck jobs elsewhere may hold the workers that this queue shares.
+    let is_none_stuck = line.records.runs.iter().all(|runs| runs.overrun == 0);
+    let is_at_work = |runs: &Runs| record.running == 0 && runs.live > 0 && is_none_stuck;
     let do_others_work = line.records.table.since_success_s() < first.limit_s.min(first.seconds / 2.0)
         || others.clone().any(|other| other.has_usual_long_run)
-        || runs_elsewhere.any(|runs| gets_its_turn(line, runs, first.seconds));
+        || runs_elsewhere.any(|runs| is_at_work(runs) || gets_its_turn(line, runs, first.seconds));
     let works = |other: &&WorkRecord| other.since_success_s() <= first.limit_s;
     let older =
         others.filter(works).flat_map(|other| &other.waits).filter(|it| it.seconds >= first.seconds);

@@ -1,7 +1,6 @@
 //! Work gets done, but jobs become due faster.
 
 use super::{Facts, Judged, finding, with_backlog};
-use crate::diagnosis::rule::remedy::Remedy;
 use crate::text::rate;
 
 finding! {
@@ -23,7 +22,7 @@ finding! {
     }),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
-    remedies: &[Remedy::GiveUp],
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

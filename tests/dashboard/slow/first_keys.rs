@@ -276,11 +276,6 @@ async fn gives_up_the_flood(due: &str, row: &str, finding: &str) {
 }
 
 #[tokio::test]
-async fn falling_behind_is_helped_by_give_up() {
-    gives_up_the_flood("0 s", "a long backlog", "a long backlog").await;
-}
-
-#[tokio::test]
 async fn oldest_ready_is_helped_by_give_up() {
     gives_up_the_flood("-4 min", "job is late", "job is late").await;
 }
