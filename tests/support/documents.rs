@@ -71,8 +71,7 @@ pub fn libraries() -> String {
          | library | `--profile` | tested with | release | retry | give up | run now | search | schedules | claim success | times of ended jobs | errors | workers |\n\
          |---|---|---|---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
-         * **Tested with**: a version means that the tests run the library's own client and workers. \"Once\" was a single trial. \
-         The tests run Oban in its Python port, and Elixir was tried once.\n\
+         * **Tested with**: a version means that the tests run the library's own client and workers, unless it says otherwise.\n\
          * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
          library's own operation, if it has one. \"From its source\" means that it was only compared with the library's code. \
          After a \"no\", pgwake says why if you try.\n\
@@ -120,7 +119,7 @@ fn table_row(p: &Profile, l: &Library) -> String {
         "| {} | `{}` | {} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
         l.library,
         p.name,
-        l.version.as_deref().unwrap_or(copy_of(&p.name)),
+        l.version.clone().unwrap_or_else(|| copy_of(&p.name)),
         [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
         search(&p.name),
         if keys["recurring"][0].is_null() || keys["recurring"][0]["only_halted"] == true {
@@ -132,14 +131,17 @@ fn table_row(p: &Profile, l: &Library) -> String {
     )
 }
 
-fn copy_of(profile: &str) -> &'static str {
-    match profile {
-        "db-scheduler" => "a copy of its table; 16.7 once",
-        "jobrunr" => "a copy of its table; 9.0 once",
-        "quartz" => "a copy of its table; 2.5 once",
-        "spring-modulith" => "a copy of its table; 2.1 once",
-        _ => "a copy of its table",
-    }
+fn copy_of(profile: &str) -> String {
+    let release = match profile {
+        "db-scheduler" => "16.7",
+        "jobrunr" => "9.0",
+        "quartz" => "2.5",
+        "spring-modulith" => "2.1",
+        "hangfire" => "1.8.24 with Hangfire.PostgreSql 1.21.1",
+        "cap" | "cap-received" => "8.4.1",
+        _ => return "a copy of its table".to_owned(),
+    };
+    format!("a copy of its table; {release} (not run by the tests)")
 }
 
 /// A profile doesn't say which format its library writes by default.
@@ -170,6 +172,9 @@ fn introduce(p: &Profile, l: &Library) -> String {
             out += &format!(". A dead worker's jobs wait for {}", name.trim_end_matches(','))
         }
         _ => {}
+    }
+    if p.name == "hangfire" {
+        out += ". Npgsql's pool closes idle connections, which may count as reconnects";
     }
     out + "."
 }

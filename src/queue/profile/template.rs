@@ -14,8 +14,17 @@ const NOW: &str = "\0now\0";
 /// Placeholder for the name of that zone.
 const ZONE: &str = "\0zone\0";
 
+/// The text of `j.escaped`, which was cut out of a JSON string. A cast fails on a broken escape, on a zero, and on a letter that the
+/// server's encoding lacks. So those lose their backslash first.
+const UNESCAPED: &str = r#"case when strpos(j.escaped, '\') = 0 then j.escaped else ('["' || regexp_replace(
+  replace(j.escaped, '\\', '\u005c'),
+  '(\\["/bfnrt]|\\u(?!0000)' || case getdatabaseencoding()
+    when 'UTF8' then '(?:(?![dD][89a-fA-F])[[:xdigit:]][[:xdigit:]]|[dD][89abAB][[:xdigit:]][[:xdigit:]]\\u[dD][c-fC-F])[[:xdigit:]]'
+    else '00[0-7]' end || '[[:xdigit:]])|[\\"\x01-\x1f]',
+  '\1', 'g') || '"]')::json ->> 0 end"#;
+
 /// The placeholders that every profile has.
-const NAMES: [&str; 10] = [
+const NAMES: [&str; 11] = [
     "rescue_after",
     "schema",
     "schema_name",
@@ -26,6 +35,7 @@ const NAMES: [&str; 10] = [
     "now",
     "zone",
     "id",
+    "unescaped",
 ];
 /// Keys whose texts don't reach the server as SQL. The pieces of `[sql]` count where they're used.
 const NOT_SENT: &[&str] = &[
@@ -117,6 +127,7 @@ impl Library {
             ("{now}", if self.has_zone() { NOW.to_owned() } else { self.now() }),
             ("{zone}", if self.has_zone() { ZONE.to_owned() } else { self.zone_sql() }),
             ("{id}", JOB_ID.to_owned()),
+            ("{unescaped}", UNESCAPED.to_owned()),
         ];
         let pieces = self.pieces();
         self.with_texts(&|text| Some(fill_placeholders(&fill_placeholders(text, &pieces), &names)))
