@@ -73,7 +73,8 @@ async fn a_retry_leaves_a_solid_queue_job_that_would_stop_the_others() {
     .await;
     f.refuses("retry 10", "its class was missing").await;
     f.run(
-        "update solid_queue_failed_executions set error = '{\"message\": \"uninitialized constant Vat\"}'",
+        "update solid_queue_failed_executions
+         set error = json_build_object('message', 'uninitialized constant ' || (select class_name from solid_queue_jobs where id = 10) || '::Vat')",
     )
     .await;
     f.act("retry 10");
