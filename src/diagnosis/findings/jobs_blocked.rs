@@ -13,8 +13,8 @@ finding! {
     name: "jobs-blocked",
     title: "jobs are blocked",
     when_over: "jobs are no longer blocked",
-    fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead or takes far too long, or they have \
-        waited there for ten times `oldest_ready`",
+    fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead, takes far too long or isn't due yet, or they \
+        have waited there for ten times `oldest_ready`",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,
@@ -55,7 +55,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         String::new()
     };
     let verb = if first.jobs == 1 { "waits" } else { "wait" };
-    let (job, worker) = (first.by.job.clone(), first.by.worker.clone());
+    let (job, worker) = (first.by.job.clone().filter(|_| !first.by.is_waiting), first.by.worker.clone());
     let culprits = job.map(Culprit::Lease).into_iter().chain(worker.map(Culprit::Worker));
     Judged::bad(jobs.clone())
         .blaming(culprits)
@@ -95,6 +95,12 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
         row.unblocking = Some(JobMatch::in_state(JobState::Blocked));
         return vec![row.without(Remedy::Retry)];
     }
+    let put_off = groups.iter().filter(|group| group.by.due_in_s.is_some());
+    let put_off = Vec::from_iter(put_off.filter_map(|group| group.by.job.clone()));
+    if failed.is_empty() && !put_off.is_empty() {
+        row.unblocking = Some(JobMatch::with_ids(put_off));
+        return vec![row.without(Remedy::Retry)];
+    }
     if !failed.is_empty() {
         row.unblocking = Some(JobMatch::with_ids(failed));
         row.may_retry = true;
@@ -124,8 +130,13 @@ fn stuck_groups<'a>(facts: Facts<'_>, blocked: &'a [Blocked]) -> Vec<&'a Blocked
 
 fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
     let by = &group.by;
+    // A job with a key may be added again and again, so its own wait may always be short.
+    let held_s = by.held_s.unwrap_or(group.waited_s);
     if is_dead(facts, by) {
-        return group.waited_s >= HANDOVER_S;
+        return group.waited_s >= HANDOVER_S || by.job.is_some() && held_s >= HANDOVER_S;
+    }
+    if by.due_in_s.is_some() {
+        return group.waited_s > wait_limit_s(facts, group);
     }
     if is_very_late(facts, group) {
         return true;
@@ -137,18 +148,22 @@ fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
     // A job that keeps others waiting is compared even with a single earlier run.
     let limit_s =
         lease.and_then(|it| too_long_after(facts, &it.job_type, facts.flow_of(&it.job_type).longest_run_s));
-    let held_s = by.held_s.unwrap_or(group.waited_s);
-    group.waited_s >= HANDOVER_S && held_s > limit_s.unwrap_or_else(|| unknown_after(facts))
+    held_s >= HANDOVER_S && held_s > limit_s.unwrap_or_else(|| unknown_after(facts))
 }
 
-/// The key may move, but too slowly. The jobs behind it may be of any type that has blocked ones.
+/// The key may move, but too slowly.
 fn is_very_late(facts: Facts<'_>, group: &Blocked) -> bool {
+    group.waited_s > wait_limit_s(facts, group) * VERY_LATE
+        && (facts.backlog.is_some() || !facts.has_type_limits())
+}
+
+/// The jobs behind a key may be of any type that has blocked ones.
+fn wait_limit_s(facts: Facts<'_>, group: &Blocked) -> f64 {
     let counted = facts
         .backlog
         .and_then(|backlog| if group.are_ready { backlog.ready.value() } else { backlog.blocked.value() });
     let limits = counted.iter().flat_map(|all| &all.types).map(|of| facts.wait_limit(Some(&of.job_type)));
-    let limit_s = limits.max_by(f64::total_cmp).unwrap_or(facts.wait_limit(None));
-    group.waited_s > limit_s * VERY_LATE && (facts.backlog.is_some() || !facts.has_type_limits())
+    limits.max_by(f64::total_cmp).unwrap_or(facts.wait_limit(None))
 }
 
 /// How long a job without a past may hold a key. It has longer in a queue whose whole past is unknown.
@@ -169,6 +184,9 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
         (None, None) if by.is_stuck => return format!("{what}, which no running job holds"),
         (None, None) => return what.clone(),
     };
+    if let Some(due_in_s) = by.due_in_s {
+        return format!("{what}, which {holder} gets first · that job is due in {}", age(due_in_s));
+    }
     if by.is_waiting {
         return format!("{what}, which {holder} gets first, and that job hasn't started yet");
     }

@@ -311,12 +311,20 @@ pub struct Obstacle {
     /// Whether that job hasn't started, and is only ahead in the line.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waiting: bool,
+    /// Set if that job isn't due yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub due_in_s: Option<f64>,
     /// Whether the library would let one more job have it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_free: bool,
 }
 
 impl Obstacle {
+    /// Whether its job only waits for a worker. The line as a whole isn't blocked then.
+    pub(crate) fn is_next_to_start(&self) -> bool {
+        self.is_waiting && self.due_in_s.is_none()
+    }
+
     /// In a large table, only the holder's worker may be known.
     pub(crate) fn is_held_by(&self, lease: &Lease) -> bool {
         match &self.job {

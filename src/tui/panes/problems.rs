@@ -141,6 +141,9 @@ fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
         }
         Remedy::Retry if summary.is_safe(remedy) => "retry these jobs, a few first".to_owned(),
         Remedy::Retry => "retry the failed jobs, after the fix".to_owned(),
+        Remedy::RunNow if summary.unblocking.as_ref().is_some_and(|jobs| jobs.ids.is_some()) => {
+            "run the jobs now that are in the way".to_owned()
+        }
         Remedy::RunNow if summary.is_safe(remedy) => "run these jobs now".to_owned(),
         Remedy::RunNow => "run the waiting retries now, after the fix".to_owned(),
         Remedy::GiveUp => match &summary.running_job {

@@ -1,6 +1,7 @@
 //! The verdict on real tables: its cause and its evidence.
 
 mod levels;
+mod library_faults;
 mod library_verdicts;
 mod own_evidence;
 mod records;

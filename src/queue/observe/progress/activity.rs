@@ -44,7 +44,7 @@ impl Queue {
             if let Some(why) = clean_column(row, "unclaimable")? {
                 let example = text_column(row, "example")?.as_deref().map(shown_id).unwrap_or_default();
                 held.unclaimable.push(Unclaimable { jobs, example, why });
-            } else if let Some(by) = obstacle(row)? {
+            } else if let Some(by) = obstacle(row)?.filter(|by| !by.is_next_to_start()) {
                 held.blocked.push(Blocked { jobs, are_ready, waited_s, by });
             } else if are_ready {
                 held.oldest_free_s = held.oldest_free_s.or(Some(waited_s));
@@ -59,19 +59,7 @@ impl Queue {
         let Some(source) = chosen(&choice)? else { return Ok(None) };
         let rows = source.of_job.rows(session, &[WANTED_ID.is(&id)]).await?;
         let Some(row) = rows.first() else { return Ok(None) };
-        let mut by = obstacle(row)?;
-        if by.is_none()
-            && let Some(what) = text_column(row, "awaited")?
-        {
-            let job = text_column(row, "first_in_line")?.as_deref().map(shown_id);
-            by = Some(Obstacle {
-                what: crate::text::clean(&what),
-                job,
-                is_waiting: true,
-                ..Obstacle::default()
-            });
-        }
-        let blocked = by.filter(|by| by.job.as_deref() != Some(id)).map(Hindrance::Blocked);
+        let blocked = obstacle(row)?.filter(|by| by.job.as_deref() != Some(id)).map(Hindrance::Blocked);
         Ok(clean_column(row, "unclaimable")?.map(Hindrance::Unclaimable).or(blocked))
     }
 
@@ -184,7 +172,8 @@ fn obstacle(row: &Row) -> Result<Option<Obstacle>, Error> {
         worker: clean_column(row, "worker")?,
         held_s: seconds(row, "held_s")?,
         is_stuck: column(row, "is_stuck")?,
-        is_waiting: false,
+        is_waiting: column(row, "is_waiting")?,
+        due_in_s: seconds(row, "due_in_s")?.filter(|seconds| *seconds > 0.0),
         is_free: column(row, "is_free")?,
     }))
 }

@@ -74,10 +74,7 @@ impl LibraryBuilder<'_> {
         }
         ActivityStatements {
             history: lists.history_sources(missing).into_iter().map(Arc::new).collect(),
-            held_back: blocked
-                .into_iter()
-                .filter_map(|blocked| lists.held_back(blocked, missing))
-                .collect(),
+            held_back: blocked.into_iter().flat_map(|blocked| lists.held_back(blocked, missing)).collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
             first_jobs: lists.first_in_line(missing),
             followed_jobs: Some(self.followed_jobs(&WANTED_IDS.to_string())),
@@ -133,14 +130,9 @@ impl LibraryBuilder<'_> {
         if has_index { self.order_by(source, state, missing) } else { String::new() }
     }
 
-    fn held_back(&self, blocked: Option<&BlockedSql>, missing: &MissingFigures) -> Option<HeldBackSource> {
+    /// In a large table, the first in line may be too costly to find for each key.
+    fn held_back(&self, blocked: Option<&BlockedSql>, missing: &MissingFigures) -> Vec<HeldBackSource> {
         let key = blocked.map_or("null::text", |blocked| &blocked.key);
-        let holder = match blocked {
-            Some(blocked) => blocked.holder.clone(),
-            None => {
-                format!("select null::text, null::text, null::text, {}, false where false", self.l.now())
-            }
-        };
         let unclaimable = format!("({})::text", self.l.job.unclaimable.as_deref().unwrap_or("null"));
         let select = |state: JobState| {
             let is_ready = state == JobState::Ready;
@@ -153,42 +145,69 @@ impl LibraryBuilder<'_> {
             self.l.sources(state).iter().filter(|_| is_read).map(rows).collect::<Vec<_>>()
         };
         let sources = [select(JobState::Ready), select(JobState::Blocked)].concat();
-        sources.first()?;
+        if sources.is_empty() {
+            return Vec::new();
+        }
         let is_free = blocked.and_then(|blocked| blocked.is_free.as_deref()).unwrap_or("false");
         let obstacle = format!(
             "{what} as what, {job} as job, {worker} as worker,\n       \
-             {held_s} as held_s, coalesce(h.is_stuck, false) as is_stuck, ({is_free}) is true as is_free",
-            what = self.types.excerpt("h.what::text", NAME),
-            job = self.types.excerpt("h.job::text", ID),
-            worker = self.types.excerpt("h.worker::text", NAME),
-            held_s = self.ago("h.since")
-        );
-        let of_queue = fill!(
-            "activity/held_back.sql",
-            sources = sources.join("\n  union all\n  "),
-            example = self.types.excerpt("k.example", ID),
-            unclaimable = self.types.excerpt("k.unclaimable", NAME),
-            obstacle,
-            holder
+             h.held_s, coalesce(h.is_stuck, false) as is_stuck, ({is_free}) is true as is_free, h.is_waiting, h.due_in_s",
+            what = self.types.excerpt("h.what", NAME),
+            job = self.types.excerpt("h.job", ID),
+            worker = self.types.excerpt("h.worker", NAME)
         );
         let first_in_line = blocked.and_then(|blocked| blocked.first_in_line.as_deref());
+        let mut alternatives = vec![self.obstacle_of_key(blocked, first_in_line)];
+        if first_in_line.is_some() {
+            alternatives.push(self.obstacle_of_key(blocked, None));
+        }
         let of_job = fill!(
             "activity/hindrance.sql",
             shown_why = self.types.excerpt("k.why", NAME),
             obstacle,
-            awaited = self.types.excerpt("f.what::text", NAME),
-            first_job = self.types.excerpt("f.job::text", ID),
             key,
             unclaimable,
             table = self.p.relation(),
             has_id = self.by_id(WANTED_ID),
-            holder,
-            first_in_line = first_in_line.unwrap_or("select null, null where false")
+            obstacle_of_key = alternatives[0]
         );
-        Some(HeldBackSource {
-            of_queue: Statement::numbered(&[LIMIT, MOST_RESULTS], &of_queue),
-            of_job: Statement::new(&of_job),
-        })
+        let mut all = Vec::new();
+        for obstacle_of_key in alternatives {
+            let of_queue = fill!(
+                "activity/held_back.sql",
+                sources = sources.join("\n  union all\n  "),
+                example = self.types.excerpt("k.example", ID),
+                unclaimable = self.types.excerpt("k.unclaimable", NAME),
+                obstacle,
+                obstacle_of_key
+            );
+            all.push(HeldBackSource {
+                of_queue: Statement::numbered(&[LIMIT, MOST_RESULTS], &of_queue),
+                of_job: Statement::new(&of_job),
+            });
+        }
+        all
+    }
+
+    /// The one definition of "blocked", for the verdict and for a single job.
+    fn obstacle_of_key(&self, blocked: Option<&BlockedSql>, first_in_line: Option<&str>) -> String {
+        let holder = match blocked {
+            Some(blocked) => blocked.holder.clone(),
+            None => {
+                format!("select null::text, null::text, null::text, {}, false where false", self.l.now())
+            }
+        };
+        let first_in_line = first_in_line.map_or_else(String::new, |select| {
+            let select = fill!(
+                "activity/first_in_line.sql",
+                waited_s = self.ago(&self.l.job.run_at),
+                table = self.p.relation(),
+                is_first = self.by_id("f.job::text"),
+                select
+            );
+            format!("\n  {select}")
+        });
+        fill!("activity/obstacle.sql", held_s = self.ago("h.since"), holder, first_in_line)
     }
 
     fn repeats(&self, missing: &MissingFigures) -> Option<Statement> {

@@ -11,7 +11,5 @@ select k.jobs, k.is_ready, k.waited, {example} as example, {unclaimable} as uncl
        (select count(*) from waiting) >= {LIMIT} as is_cut,
        {obstacle}
 from groups k
-left join lateral (
-  select * from ({holder}) h where k.key is not null limit 1
-) h(what, job, worker, since, is_stuck) on true
+{obstacle_of_key}
 order by k.waited desc nulls last
