@@ -7,6 +7,7 @@ use super::verdicts::Verdicts;
 use crate::diagnosis::findings::is_symptom;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, StopsClaims, Verdict};
+use crate::diagnosis::rule::kind::Kind;
 use crate::diagnosis::rule::policy::Policy;
 
 /// The findings that `counts` accepts, and that hold or whose alerts still fire.
@@ -115,13 +116,23 @@ fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
     });
     for at in 0..found.len() {
         let (finding, judged) = &found[at];
-        if !judged.is_cause {
+        if !judged.is_cause && judged.title_of_cause.is_none() {
             continue;
         }
         let level = finding.level_for(judged);
+        // Stuck jobs that aren't blamed are no better title than the cause.
+        let gives_way = |other: &Finding, of_other: &Judged| match judged.is_cause {
+            true => is_symptom(other),
+            false => {
+                other.kind == Kind::LongRun
+                    && !is_symptom(other)
+                    && !of_other.is_cause
+                    && of_other.title_of_cause.is_none()
+            }
+        };
         let first_symptom = found[..at]
             .iter()
-            .position(|(other, judged)| other.level_for(judged) == level && is_symptom(other));
+            .position(|(other, judged)| other.level_for(judged) == level && gives_way(other, judged));
         if let Some(symptom) = first_symptom {
             found[symptom..=at].rotate_right(1);
         }

@@ -38,12 +38,12 @@ const CULPRITS: [fn(Line<'_>) -> Option<Blame>; 17] = [
     types::queue,
     |line| problem(OtherProblem::Leftovers, problems::leftovers(line)),
     types::passed_over,
+    |line| line.records.obstacles.do_jobs_only_start.then_some(Blame::OnlyStarts),
     |line| problem(OtherProblem::LongRuns, problems::long_runs(line)),
     |line| {
         Some(Blame::IdleWorkers { why: line.records.obstacles.why_workers_idle.clone()? })
             .filter(|_| line.is_late())
     },
-    |line| line.records.obstacles.do_jobs_only_start.then_some(Blame::OnlyStarts),
     types::slower,
     types::flood,
 ];

@@ -9,19 +9,25 @@ use crate::model::constants::{MANY_STUCK, STOPPED_AFTER_S};
 
 /// Work has stopped because the jobs fail, or the late jobs are those that fail again and again.
 pub(super) fn failures(line: Line<'_>) -> bool {
-    let is_own = |record: &&WorkRecord| line.is_own(Some(record.queue_name()));
-    let failing = |weight| {
-        line.records.all().filter(is_own).filter(move |it| it.weight_of_failures() >= Some(weight))
-    };
     if line.has_stopped() {
-        return failing(Weight::Suspicious)
-            .any(|it| it.last_failure_s.is_some_and(|ago_s| ago_s < STOPPED_AFTER_S));
+        return do_failures_go_on(line);
     }
     let keeps_failing = |wait: &Wait| {
         wait.do_retry_in_line
-            && failing(Weight::Failing).any(|it| it.job_type.is_none() || it.job_type == wait.job_type)
+            && failing(line, Weight::Failing)
+                .any(|it| it.job_type.is_none() || it.job_type == wait.job_type)
     };
     line.is_late() && line.late().all(keeps_failing)
+}
+
+pub(super) fn do_failures_go_on(line: Line<'_>) -> bool {
+    failing(line, Weight::Suspicious)
+        .any(|it| it.last_failure_s.is_some_and(|ago_s| ago_s < STOPPED_AFTER_S))
+}
+
+fn failing(line: Line<'_>, least: Weight) -> impl Iterator<Item = &WorkRecord> {
+    let own = line.records.all().filter(move |record| line.is_own(Some(record.queue_name())));
+    own.filter(move |record| record.weight_of_failures() >= Some(least))
 }
 
 /// Their workers are gone, so they fill no worker's place. But while other jobs succeed, they may fill a limit of their type that

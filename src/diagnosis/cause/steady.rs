@@ -9,6 +9,8 @@ use chrono::{DateTime, Utc};
 
 use super::answer::{Blame, Cause, FLOOD_JOBS, OtherProblem};
 use super::line::Line;
+use super::problems;
+use crate::diagnosis::records::evidence::Runs;
 use crate::model::Quality;
 use crate::model::constants::{LINGERS_S, SMALLEST_BACKLOG, STOPPED_AFTER_S};
 
@@ -32,7 +34,7 @@ pub(super) fn keep(mut found: Cause, earlier: &Cause, line: Line<'_>, now: DateT
     let ago_s = (now - earlier.seen.at).as_seconds_f64();
     let is_displaced = found.seen.row <= earlier.seen.row;
     let keeps_blame =
-        is_same_overload || !is_displaced && is_culprit_there(earlier, line, ago_s < LINGERS_S, is_refuted);
+        is_same_overload || !is_displaced && is_culprit_there(earlier, line, ago_s, is_refuted);
     if keeps_blame {
         found.blame = earlier.blame.clone();
         found.seen.at = earlier.seen.at;
@@ -50,12 +52,17 @@ pub(super) fn keep(mut found: Cause, earlier: &Cause, line: Line<'_>, now: DateT
 }
 
 /// Facts end at once.
-fn is_culprit_there(earlier: &Cause, line: Line<'_>, is_recent: bool, is_refuted: bool) -> bool {
+fn is_culprit_there(earlier: &Cause, line: Line<'_>, ago_s: f64, is_refuted: bool) -> bool {
+    let is_recent = ago_s < LINGERS_S;
     let runs = line.runs().find(|runs| Some(runs.job_type.as_str()) == earlier.blamed_type());
     let stays_late = line.is_late() && !is_refuted;
     match earlier.blame {
         Blame::InSlots(_) => {
-            is_recent && !is_refuted || stays_late && runs.is_some_and(|runs| runs.live > 0)
+            // Slow jobs end together now and then. One that began during the wait, and overruns, shows that they still are slow.
+            let goes_on =
+                |runs: &Runs| runs.overrun > 0 && line.late().any(|wait| runs.longest_s < wait.seconds);
+            let is_in_way = |runs: &Runs| runs.live > 0 && (!is_refuted || goes_on(runs));
+            is_recent && !is_refuted || line.is_late() && runs.is_some_and(is_in_way)
         }
         Blame::Problem(OtherProblem::LongRuns) => {
             line.is_late() && line.runs().any(|runs| runs.overrun > 0)
@@ -63,10 +70,18 @@ fn is_culprit_there(earlier: &Cause, line: Line<'_>, is_recent: bool, is_refuted
         Blame::Problem(OtherProblem::AbandonedLeases) => {
             line.is_late() && line.runs().any(|runs| runs.abandoned > 0)
         }
-        Blame::Problem(OtherProblem::Failures | OtherProblem::Leftovers)
-        | Blame::Queue { .. }
-        | Blame::Slower(_) => is_recent && stays_late,
-        Blame::PassedOver { .. } => is_recent && stays_late && runs.is_none_or(|runs| runs.leases == 0),
+        Blame::Queue { .. } | Blame::Slower(_) => is_recent && stays_late,
+        // In a quiet queue, minutes may pass until the next job of another type succeeds.
+        Blame::PassedOver { .. } => {
+            let waits_alone = line.late().all(|wait| wait.job_type.as_deref() == earlier.blamed_type());
+            let has_started =
+                runs.is_some_and(|runs| runs.leases > 0 || runs.started_s.is_some_and(|it| it < ago_s));
+            stays_late && !has_started && (is_recent || waits_alone && !line.has_stopped())
+        }
+        Blame::Problem(OtherProblem::Failures) => {
+            stays_late && (is_recent || problems::do_failures_go_on(line))
+        }
+        Blame::Problem(OtherProblem::Leftovers) => is_recent && stays_late && line.record.has_leftovers,
         _ => false,
     }
 }

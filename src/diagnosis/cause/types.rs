@@ -4,7 +4,7 @@ use super::answer::{Blame, FLOOD_JOBS, InSlots};
 use super::line::Line;
 use crate::diagnosis::records::evidence::Runs;
 use crate::diagnosis::records::record::{Wait, WorkRecord};
-use crate::model::constants::{SKIPPED_TYPE, SLOWER, WAITS_S};
+use crate::model::constants::{JUST_NOW_S, SKIPPED_TYPE, SLOWER, WAITS_S};
 
 const FLOOD_SHARE: f64 = 0.8;
 /// If this many times as many jobs arrive as get done, that's more than an overload.
@@ -30,8 +30,14 @@ pub(super) fn in_slots(line: Line<'_>) -> Option<Blame> {
     let is_only_busy = usual_s.is_none()
         && (line.drains() && are_runs_usual || is_flooded && (line.works() || runs.usual_s.is_some()));
     // If newer jobs overtake the late ones, a lack of free slots isn't why those wait.
-    let is_overtaken = is_within(runs.due_s, wait.seconds) || may_be_overtaken(line, wait, wait.seconds);
-    if is_only_busy || is_overtaken || is_cut && runs.leases * 2 <= of_all {
+    let is_overtaken = match runs.due_s {
+        Some(_) => is_within(runs.due_s, wait.seconds),
+        None => may_be_overtaken(line, wait, wait.seconds),
+    };
+    // Workers that keep dying leave the jobs of every type behind.
+    let are_all_lost = line.records.obstacles.do_jobs_only_start
+        && line.runs().any(|other| other.overrun > 0 && other.job_type != runs.job_type);
+    if is_only_busy || is_overtaken || are_all_lost || is_cut && runs.leases * 2 <= of_all {
         return None;
     }
     let is_part_of_table = of_all < line.records.runs.iter().map(|runs| runs.leases).sum();
@@ -90,13 +96,14 @@ pub(super) fn passed_over(line: Line<'_>) -> Option<Blame> {
 
 /// None of these jobs has started in the time for which the first has waited, and others have succeeded.
 pub(super) fn is_passed_over(line: Line<'_>, wait: &Wait, waited_s: f64) -> bool {
-    let is_first_overtaken = line.records.obstacles.is_first_overtaken;
-    // A long run that has just ended may have started before these jobs came. Later work that passes them shows that.
-    let may_have_started =
-        !is_first_overtaken && line.runs_of(wait).is_some_and(|own| is_within(own.ended_s, waited_s));
-    let have_others_succeeded = is_within(line.record.last_success_s, waited_s)
-        && (line.record.has_seen_work() || is_first_overtaken);
-    have_others_succeeded && !may_have_started && may_be_overtaken(line, wait, waited_s)
+    let success_s = line.record.since_success_s();
+    // A long run of their own type may have ended meanwhile. That's no success of others.
+    let own_end_s = line.runs_of(wait).and_then(|own| own.ended_s).unwrap_or(f64::INFINITY);
+    let is_seen = line.record.has_seen_work() || line.records.obstacles.is_first_overtaken;
+    is_seen
+        && success_s * 2.0 < waited_s
+        && success_s + JUST_NOW_S < own_end_s
+        && may_be_overtaken(line, wait, waited_s)
 }
 
 /// None of these jobs is known to have started in that time, and others get their turn.
@@ -117,6 +124,7 @@ fn may_be_overtaken(line: Line<'_>, wait: &Wait, waited_s: f64) -> bool {
 fn gets_its_turn(line: Line<'_>, runs: &Runs, waited_s: f64) -> bool {
     let stands = |wait: &Wait| wait.is_late() && runs.ended_s.is_none_or(|ago_s| ago_s > wait.limit_s);
     is_within(runs.started_s, waited_s)
+        && runs.overrun + runs.abandoned == 0
         && line.wait_of(&runs.job_type).is_none_or(|it| it.seconds * SKIPPED_TYPE < waited_s && !stands(it))
 }
 

@@ -131,7 +131,7 @@ pub(super) fn findings_of(blame: &Blame) -> &'static [Finding] {
         Blame::Problem(OtherProblem::AbandonedLeases) => &[worker_gone::FINDING, leases_expired::FINDING],
         Blame::Problem(OtherProblem::OverdueJobs) => &[scheduled_overdue::FINDING],
         Blame::Problem(OtherProblem::SlowClaims) => &[claim_slow::FINDING],
-        Blame::Problem(OtherProblem::LongRuns) => &[job_runs_long::FINDING],
+        Blame::Problem(OtherProblem::LongRuns) | Blame::OnlyStarts => &[job_runs_long::FINDING],
         Blame::Problem(OtherProblem::Leftovers) => &[leftovers::FINDING],
         Blame::InSlots(found) if found.runs.overrun > 0 => &[job_runs_long::FINDING],
         _ => &[],

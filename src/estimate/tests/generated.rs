@@ -3,6 +3,7 @@
 //!
 //! `PGWAKE_SEEDS=1000..5000` tries other seeds. `PGWAKE_SAVE_DAYS=FOLDER` saves each day's verdicts, to compare two builds.
 
+use super::agreement::Agreement;
 use super::model::{Model, Watcher};
 use super::outages::Read;
 use super::steadiness::Steadiness;
@@ -27,6 +28,7 @@ pub(super) struct Day {
     pub(super) model: Model,
     pub(super) fault: Option<Workers>,
     audit: Audit,
+    agreement: Agreement,
     /// One watches all day, and one opens during the fault.
     struggling: Vec<Struggling>,
     random: fastrand::Rng,
@@ -71,7 +73,14 @@ impl Day {
         setting.counts_inserts = !setting.reads_sequence && random.bool();
         setting.is_estimated = setting.records_ends() && random.u8(..3) == 0;
         setting.lacks_end_index = setting.is_estimated;
-        Self { model, fault, audit: Audit::default(), struggling: Vec::new(), random }
+        Self {
+            model,
+            fault,
+            audit: Audit::default(),
+            agreement: Agreement::default(),
+            struggling: Vec::new(),
+            random,
+        }
     }
 
     /// Adds a watcher whose reads fail in the next minutes.
@@ -90,6 +99,7 @@ impl Day {
         let Model { world, watcher } = &self.model;
         let dated = |what| format!("at {} s, {what}", world.now);
         self.audit.check(world, &watcher.sample).map_err(dated)?;
+        self.agreement.check(world, &verdict).map_err(dated)?;
         let can_tell =
             world.setting.reads_sequence || world.setting.counts_inserts || world.setting.records_ends();
         if can_tell && self.audit.samples() > 1 && !watcher.sample.flow.done.is_current() {

@@ -1,5 +1,6 @@
 //! Seeded properties of the estimator and the judge together, on a model of a queue.
 
+mod agreement;
 mod culprits;
 mod days;
 mod generated;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::agreement::Agreement;
 use super::generated::{Day, STEP_S, looks_steady, seeds};
 use super::model::Watcher;
 use super::reads::at;
@@ -110,6 +111,7 @@ struct Story {
     watcher: Watcher,
     opened_at: i64,
     log: Log,
+    agreement: Agreement,
     titles: Vec<String>,
     last: Option<Diagnosis>,
     /// The seconds before the fix at which the table showed no late or lost job.
@@ -126,6 +128,7 @@ impl Story {
             watcher,
             opened_at,
             log: Log::default(),
+            agreement: Agreement::default(),
             titles: Vec::new(),
             last: None,
             may_end_at: BTreeSet::new(),
@@ -246,6 +249,10 @@ fn play(fault: Fault, mut world: World) -> Outcome {
         let mut is_any_firing = false;
         for story in &mut stories {
             let verdict = story.look(&world);
+            story
+                .agreement
+                .check(&world, &verdict)
+                .map_err(|what| format!("at {} s, {what}", world.now))?;
             is_any_firing |= verdict.level >= Level::Warn;
             if (FAULT_AT..=FIX_AT).contains(&world.now)
                 && let Err(what) = story.follow(fault, &world, &verdict, &fair)

@@ -100,7 +100,9 @@ pub(in crate::diagnosis) fn started_s(facts: Facts<'_>, job_type: &str) -> Optio
     let ended_ago_s = recorded_end_s(facts, job_type).or(flow.ran_ago_s.map(|ago_s| ago_s + interval_s));
     let own = facts.leases().iter().filter(|lease| lease.job_type == job_type);
     let runs_s = own.filter_map(|lease| lease.known_run_s(facts.sample.taken_at));
-    runs_s.chain(ended_ago_s.map(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0))).reduce(f64::min)
+    let usual_s = facts.record_of(job_type).and_then(|record| record.usual_run_s);
+    let run_s = flow.longest_run_s.unwrap_or(0.0).max(usual_s.unwrap_or(0.0));
+    runs_s.chain(ended_ago_s.map(|ago_s| ago_s + run_s)).reduce(f64::min)
 }
 
 /// Seconds since the type's last end, if the table records all. A lease is seen to go up to one sample later.
