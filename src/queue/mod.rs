@@ -47,6 +47,7 @@ pub use mark::Mark;
 pub(crate) use observe::*;
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
+pub(crate) use own_schema::WATCH;
 #[doc(hidden)]
 pub use plans::{MissingFigures, Part};
 #[doc(hidden)]

@@ -28,7 +28,7 @@ pub(super) const TIMES: [&str; 9] = [
 ];
 
 /// Key of the advisory lock that watching dashboards hold. Arbitrary; `pg_locks` splits it into `classid` and `objid`.
-pub(super) const WATCH: i64 = 0x7067_7761_7463;
+pub(crate) const WATCH: i64 = 0x7067_7761_7463;
 
 const MAX_REASON_CHARS: usize = 200;
 

@@ -9,6 +9,7 @@ use tokio_postgres::types::{ToSql, Type};
 
 use crate::model::{LockWait, NotifyLock, Session as Listed, SessionMark, TableLock, as_age, bounds};
 use crate::postgres::{Error, Fields, Session, column, policies, raw_text};
+use crate::queue::WATCH;
 use crate::sampler::reads::server_figures::HIDDEN;
 use crate::text::{clean, without_literals};
 
@@ -188,14 +189,19 @@ pub(super) async fn list_sessions(
     session.query(&sessions_sql(with_waits, wanted), &params).await?.iter().map(parse_session).collect()
 }
 
-const HOLDS_LOCKS: &str = "a.pid in (select pid from pg_locks \
-     where locktype = 'advisory' and granted and database = (select oid from here))";
+/// The lock with which a dashboard asks workers for their steps is shared, and blocks nobody.
+fn holds_advisory_locks() -> String {
+    format!(
+        "a.pid in (select pid from pg_locks where locktype = 'advisory' and granted and database = (select oid from here) \
+         and (classid::int8 << 32 | objid::int8) <> {WATCH})"
+    )
+}
 
 fn sessions_sql(with_waits: bool, wanted: Wanted<'_>) -> String {
-    let holds_locks = if wanted.with_advisory_locks { HOLDS_LOCKS } else { "false" };
+    let holds_locks = if wanted.with_advisory_locks { holds_advisory_locks() } else { "false".to_owned() };
     let mut is_suspect = "false".to_owned();
     if wanted.is_work_still && !wanted.with_advisory_locks {
-        is_suspect = format!("state like 'idle%' and {HOLDS_LOCKS}");
+        is_suspect = format!("state like 'idle%' and {}", holds_advisory_locks());
     }
     let tables = if with_waits { wait_tables() } else { String::new() };
     let (blocks, columns, joins, more) = if with_waits {

@@ -67,6 +67,20 @@ async fn a_leaked_advisory_lock_is_named_with_its_session() {
 }
 
 #[tokio::test]
+async fn the_lock_of_a_watching_dashboard_makes_no_session_a_suspect() {
+    let db = migrated().await;
+    let (dashboard, relay) = (crate::support::library::monitor(&db).await, db.connect().await);
+    pgwake::queue::watch_workers(&dashboard).await.unwrap();
+    sql(&relay, "insert into pgwake.jobs (job_type, run_at) values ('mail', now() - interval '5 min'); select pg_advisory_lock(7)").await;
+    let ran = program::run(&["status", "--json", "--profile", "jobs", db.conninfo()], &[], "");
+    let status: Value = serde_json::from_str(&ran.out).unwrap();
+    let sessions = status["queues"][0]["sessions"]["value"].as_array().unwrap().iter();
+    let suspects = sessions.filter(|session| session["marks"].to_string().contains("idle_with_lock"));
+    let pids = Vec::from_iter(suspects.map(|session| session["pid"].to_string()));
+    assert_eq!(pids, [ask(&relay, "select pg_backend_pid()").await.unwrap()], "{ran:?}");
+}
+
+#[tokio::test]
 async fn older_releases_of_good_job_are_found() {
     for older in ["", ", drop job_class, drop executions_count, drop labels, drop error_event"] {
         let changes = format!(
