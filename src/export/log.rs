@@ -181,7 +181,10 @@ pub(crate) fn reconnect_text(event: &Reconnected) -> String {
 /// Formats a line such as `jobs: 1,004 jobs found by wake-ups in 2 scans`.
 pub fn found_text(queue: &str, reason: ScanReason, jobs: u64, scans: u64) -> String {
     let by = match reason {
-        ScanReason::Startup => "the startup scan",
+        ScanReason::Startup => {
+            let were = if jobs == 1 { "was" } else { "were" };
+            return format!("{queue}: {} {were} waiting when the worker started", counted(jobs, "job"));
+        }
         ScanReason::Notify if scans == 1 => "a wake-up",
         ScanReason::Notify => "wake-ups",
         ScanReason::Fallback => "the fallback scan",

@@ -26,24 +26,31 @@ pub fn millis(ms: Option<f64>) -> String {
 
 /// `2s ago`, `4m ago`, `3h ago`, `2d ago`.
 pub fn ago(seconds: f64) -> String {
-    let s = if seconds.is_finite() { seconds.max(0.0) as u64 } else { return "never".to_owned() };
-    match s {
-        0..=59 => format!("{s}s ago"),
-        60..=3_599 => format!("{}m ago", s / 60),
-        3_600..=172_799 => format!("{}h ago", s / 3600),
-        _ => format!("{}d ago", s / 86_400),
+    if seconds.is_finite() { largest_unit(seconds.max(0.0) as u64) + " ago" } else { "never".to_owned() }
+}
+
+fn largest_unit(seconds: u64) -> String {
+    match seconds {
+        0..=59 => format!("{seconds}s"),
+        60..=3_599 => format!("{}m", seconds / 60),
+        3_600..=172_799 => format!("{}h", seconds / 3600),
+        _ => format!("{}d", seconds / 86_400),
     }
 }
 
-/// `≤2m ago`. An upper bound rounds up, unless it's within a twentieth of the time below.
+/// `within 2m`, or `just now`. An upper bound rounds up, unless it's within a twentieth of the time below.
 pub(crate) fn at_most_ago(seconds: f64) -> String {
     let unit_s = match seconds {
+        ..1.0 => return "just now".to_owned(),
         ..60.0 => 1.0,
         ..3_600.0 => 60.0,
         ..172_800.0 => 3_600.0,
         _ => 86_400.0,
     };
-    format!("≤{}", ago((seconds / 1.05 / unit_s).ceil().max((seconds / unit_s).floor()) * unit_s))
+    format!(
+        "within {}",
+        largest_unit(((seconds / 1.05 / unit_s).ceil().max((seconds / unit_s).floor()) * unit_s) as u64)
+    )
 }
 
 /// `2 of 5`, `2`, or `—` if attempts aren't counted. `0 of 5 +3` means that 3 more leases expired without a result.

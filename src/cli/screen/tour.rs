@@ -18,7 +18,7 @@ const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> 
 const STEPS: &[Step] = &[
     step(65, 73, "1", "Producers add jobs, and workers run them. The queue is healthy."),
     step(73, 82, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
-    step(88, 97, "1", "The alarm names that session. The queue stands, and its oldest job ages."),
+    step(88, 97, "1", "The alarm names that session. The queue stands still, and its jobs age."),
     step(97, 105, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
     step(105, 115, "5K", "K ends it. pgwake says what will happen, and asks first."),
     step(126, 134, "1", "The session is gone, and jobs get done again."),

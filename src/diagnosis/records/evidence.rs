@@ -11,6 +11,8 @@ pub(crate) struct Pile {
     pub age_quality: Quality,
     /// Never those of another queue.
     pub rates: Option<InAndOut>,
+    /// The jobs per second that are added to the table, as its figures show them. Some may become due later.
+    pub added: Option<f64>,
     /// Whether work gets done, and jobs become due faster. `None` if the rates can't tell.
     pub grows: Option<bool>,
     /// Whether it will be gone within the hour.

@@ -20,6 +20,7 @@ pub(super) fn of_table(facts: Facts<'_>, record: &WorkRecord) -> Pile {
         quality: sample.counts.ready.quality(),
         age_quality: sample.vitals.oldest_ready.quality(),
         rates,
+        added: facts.trend.now.arrived,
         grows: does_table_grow(facts, rates),
         is_worked_off: is_backlog_shrinking(facts)
             && record.worked_off_in_s.is_none_or(|seconds| seconds <= WORKED_OFF_WITHIN_S),
@@ -42,6 +43,7 @@ pub(super) fn of_queue(facts: Facts<'_>, record: &WorkRecord, queue: &Waiting<'_
         quality: if table.quality == Quality::Exact { Quality::Exact } else { Quality::Estimate },
         age_quality: table.age_quality,
         rates,
+        added: table.added,
         grows: Some(is_overloaded && record.worked_off_in_s.is_none()),
         is_worked_off: record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S),
         direction: record.worked_off_in_s.map(describe_end),

@@ -66,6 +66,9 @@ impl Problems {
         };
         let (worst, text) = &mut self.all[cause.at];
         *worst = level.max(*worst);
+        if finding.title_for(judged) == row.summary.title {
+            return true;
+        }
         *text += match (cause.has_effects, row.is_proven_cause()) {
             (true, _) => " and ",
             (false, true) => "; as a result, ",

@@ -3,6 +3,7 @@
 use super::{describe_queue, jobs_of, with_cause};
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::finding::Judged;
+use crate::model::InAndOut;
 use crate::model::constants::SENTENCE_CELLS;
 use crate::text::{age, rate, width};
 
@@ -53,7 +54,13 @@ fn has_rates(cause: &Cause) -> bool {
 fn describe_way(cause: &Cause) -> Option<String> {
     let pile = &cause.record.pile;
     match pile.rates.filter(|_| has_rates(cause)) {
-        Some(rates) => Some(format!("{} in, {} done", rate(rates.arrived), rate(rates.done))),
+        Some(InAndOut { arrived, done }) => Some(match pile.added.filter(|added| *added > done) {
+            _ if cause.record.named_queue.is_some() => {
+                format!("{} in, {} done there", rate(arrived), rate(done))
+            }
+            Some(added) => format!("{} in, {} done", rate(added), rate(done)),
+            None => format!("{} become due, {} done", rate(arrived), rate(done)),
+        }),
         None if cause.grows || matches!(cause.blame, Blame::Queue { .. }) => None,
         None => pile.direction.clone(),
     }

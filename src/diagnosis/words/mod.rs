@@ -6,7 +6,7 @@
 //! own, which lead before these.
 //!
 //! Example: `oldest-ready` warns of a queue that stands, and `stopped` pages for it later. Both say "one queue stands still", and
-//! "the queue mail stands · 500 jobs wait".
+//! "the queue mail stands still · 500 jobs wait".
 
 pub(in crate::diagnosis) mod backlog;
 
@@ -71,7 +71,7 @@ fn sentence(cause: &Cause) -> Vec<String> {
         Blame::InSlots(found) => vec![describe_slots(found)],
         Blame::Queue { why_unserved, older_work } => {
             let name = describe_queue(cause.record.queue_name());
-            let mut all = vec![format!("{name} stands")];
+            let mut all = vec![format!("{name} stands still")];
             all.extend(older_work.as_ref().map(|job_type| format!("older {job_type} jobs get done")));
             all.push(jobs_wait(&cause.record.waits, ""));
             all.extend(why_unserved.clone());

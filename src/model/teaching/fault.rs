@@ -32,7 +32,7 @@ text_enum! {
         StopWorker = "stop a worker gracefully (SIGTERM)",
         KillWorkers = "kill every worker",
         /// The publisher has sent messages, but not marked them as SENT.
-        CrashPublisher = "crash a publisher before SENT",
+        CrashPublisher = "crash a relay after it has sent a message",
         Poison = "add a job that fails at every attempt",
         RestartFast = "restart the server",
         RestartImmediate = "crash and restart the server",
