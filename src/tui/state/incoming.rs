@@ -100,7 +100,7 @@ fn log_reconnects(world: &mut World, before: Option<&Sample>, after: &Sample, no
     for event in after.clients.reconnects.iter().filter(|event| !known.contains(event)) {
         let seconds = (after.taken_at - event.at).as_seconds_f64();
         let when = if seconds > LATE_S { format!(" ({})", ago(seconds)) } else { String::new() };
-        world.log.push(now, Tone::Back, format!("{}: {}{when}", after.queue, reconnect_text(event)));
+        world.log.push_reconnect(now, &after.queue, &event.worker, &(reconnect_text(event) + &when));
     }
 }
 

@@ -46,7 +46,7 @@ columns!(TypeColumn of TypeLine {
     WaitP95 => fixed("wait p95", 8, true, 3).by(|t| number(t.times.wait.p95?)),
     RunP50 => fixed("run time", 8, true, 5).by(|t| number(t.run_ms()?)),
     RunP95 => fixed("run p95", 8, true, 3).by(|t| number(t.times.run.p95?)),
-    LastDone => fixed("last done", 9, true, 6).on_demand().by(|t| time(t.last_success?)),
+    LastDone => fixed("last done", 10, true, 6).on_demand().by(|t| time(t.last_success?)),
     DoneInDay => fixed("done 24h", 8, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.successes? as f64)),
     FailedInDay => fixed("failed 24h", 10, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.deaths? as f64)),
     // Any text that is cut comes before a longer trend.

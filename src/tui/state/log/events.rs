@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
-use super::repeats::{AlertLine, count_repeats};
+use super::repeats::{AlertLine, ReconnectLine, count_reconnects, count_repeats};
 use crate::diagnosis::{Change, Level, Problem, Story, find, is_server_wide};
 use crate::export::{event_text, found_text};
 use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, Server, WorkerEvent};
@@ -50,9 +50,13 @@ pub struct Line {
     /// Whether it says what a fault of the demo has done.
     pub(crate) is_fault: bool,
     fold: Option<Fold>,
+    /// Two alerts may have the title of one cause.
+    title: String,
+    /// The queue and the worker, if it's about a reconnect.
+    reconnect_of: Option<String>,
     /// Whether it's about what pgwake does by itself, and no event of the queue.
     pub(in crate::tui) is_routine: bool,
-    /// Whether another line of the same alert or recovery stands for it on the screen.
+    /// Whether another line of the same alert, recovery or reconnecting worker stands for it on the screen.
     pub(in crate::tui) is_repeat: bool,
     /// The text with the number of times that its alert has fired, if that's more than one.
     with_count: Option<String>,
@@ -121,9 +125,15 @@ impl Log {
                 queue: line.queue.as_deref(),
                 at: line.at,
                 has_fired: line.tone != Tone::Good,
+                title: &line.title,
+                is_critical: line.tone == Tone::Bad,
             }));
         }
-        let counts = count_repeats(&alerts);
+        let mut counts = count_repeats(&alerts);
+        let reconnects = self.lines.iter().enumerate().filter_map(|(place, line)| {
+            Some(ReconnectLine { place, worker: line.reconnect_of.as_deref()?, at: line.at })
+        });
+        count_reconnects(reconnects, &mut counts);
         for (line, times) in self.lines.iter_mut().zip(counts) {
             line.is_repeat = times == 0;
             line.with_count = (times > 1).then(|| format!("{} ({} times)", line.text, count(times)));
@@ -148,12 +158,16 @@ impl Log {
     pub(crate) fn push_alert(&mut self, now: Now, queue: &str, change: &Change, problems: &[Problem]) {
         let Change { alert, fired, figure, title, .. } = change;
         let key = (queue.to_owned(), alert.name);
+        let mut shown_title = (*title).to_owned();
         let (tone, text) = if *fired {
             let rows = Vec::from_iter(
                 problems.iter().flat_map(Problem::with_consequences).filter(|row| row.finding == *alert),
             );
             if let [only] = rows[..] {
                 self.subjects.insert(key, only.summary.subject.clone());
+            }
+            if let Some(row) = rows.first() {
+                shown_title.clone_from(&row.summary.title);
             }
             let text = match rows.first() {
                 Some(row) => format!("{}: {}", row.summary.title, row.sentence()),
@@ -167,8 +181,21 @@ impl Log {
         self.add(now, tone, text, None);
         if let Some(line) = self.lines.back_mut() {
             line.alert = Some(alert.name);
+            line.title = shown_title;
             line.queue = (!is_server_wide(alert)).then(|| queue.to_owned());
         }
+        self.join_repeats();
+    }
+
+    pub(in crate::tui::state) fn push_reconnect(
+        &mut self,
+        now: Now,
+        queue: &str,
+        worker: &str,
+        text: &str,
+    ) {
+        let line = self.add_at(self.lines.len(), now, Tone::Back, format!("{queue}: {text}"));
+        line.reconnect_of = Some(format!("{queue}: {worker}"));
         self.join_repeats();
     }
 
@@ -246,6 +273,8 @@ impl Log {
                 is_operation: false,
                 is_fault: false,
                 fold,
+                title: String::new(),
+                reconnect_of: None,
             },
         );
         &mut self.lines[place]
@@ -263,7 +292,6 @@ impl Log {
             fold.jobs += jobs;
             last.times += 1;
             last.text = text(last.times, fold.jobs);
-            last.wall = now.wall;
             return;
         }
         self.add(now, tone, text(1, jobs), Some(Fold { key, jobs }));
