@@ -38,6 +38,7 @@ pub(crate) use rule::kind::Story;
 pub use rule::range::Range;
 pub(crate) use rule::remedy::Remedy;
 pub use rule::since::Since;
+pub(crate) use rule::summary::NextStep;
 pub(crate) use rule::summary::StuckJobs;
 pub use state::facts::Facts;
 pub(crate) use state::jobs::rare::RareJobs;

@@ -11,9 +11,10 @@ use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Stops
 use crate::diagnosis::rule::kind::Kind;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::Since;
-use crate::diagnosis::rule::summary::{Spell, Summary};
+use crate::diagnosis::rule::summary::{NextStep, Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::ignored::without_ignored;
+use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::diagnosis::views::shown_facts::first_facts;
 use crate::diagnosis::words;
 
@@ -129,6 +130,20 @@ impl Problem {
             .any(|cause| is_cause(cause.finding) || cause.is_cause && is_symptom(other.finding))
     }
 
+    /// What to do if no key is safe. A problem that's still pending only says how to release its jobs.
+    pub(crate) fn next_step(&self) -> Option<NextStep> {
+        let is_open = self.stage == Stage::Open;
+        match &self.summary.step {
+            Some(NextStep::Do(_)) if !is_open => None,
+            Some(_) if is_open || self.stage == Stage::Pending => self.summary.step.clone(),
+            // With leases, its sentence says so.
+            None if is_open && self.finding.kind == Kind::NoWorker && self.summary.stuck.is_none() => {
+                Some(NextStep::Do(START_WORKERS.to_owned()))
+            }
+            _ => None,
+        }
+    }
+
     /// Whether it only says that due jobs don't start.
     pub(crate) fn is_standstill(&self) -> bool {
         matches!(self.finding.kind, Kind::Standstill | Kind::UnservedType)
@@ -144,6 +159,10 @@ impl Problem {
             && consequence.summary.stuck.is_some()
         {
             self.summary.stuck.clone_from(&consequence.summary.stuck);
+            // A locked table or missing workers have steps of their own.
+            if self.finding.is_about_waiting_jobs() {
+                self.summary.step.clone_from(&consequence.summary.step);
+            }
             if consequence.summary.remedies.contains(&Remedy::Release) {
                 self.summary.remedies.push(Remedy::Release);
                 self.summary.remedies.sort_by_key(|remedy| *remedy == Remedy::GiveUp);

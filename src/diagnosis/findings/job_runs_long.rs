@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::answer::{Blame, Cause};
+use crate::diagnosis::leases::next_step::about_idle_holder;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
@@ -9,8 +10,8 @@ use crate::diagnosis::leases::uncompared::uncompared_runs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::workers::words::how_likely_gone;
 use crate::diagnosis::words;
-use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::{Lease, WorkerEvidence, WorkerStatus};
 use crate::text::age;
 
 finding! {
@@ -84,10 +85,9 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     }
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
     let mut evidence = describe(facts, lease, run);
-    if let Some(advice) = restart_advice(facts, &stuck).filter(|_| is_ripe) {
-        evidence.insert(1, advice);
-    }
-    let detail = format!("{} · {}{others}", evidence.join(" · "), words::describe_job(lease));
+    evidence.push(words::describe_job(lease) + &others);
+    evidence.extend(restart_advice(facts, &stuck).filter(|_| is_ripe));
+    let detail = evidence.join(" · ");
     judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
     with_cause(facts, judged, &stuck)
 }
@@ -98,7 +98,8 @@ fn with_cause(facts: Facts<'_>, judged: Judged, long: &[&Lease]) -> Judged {
     let is_stuck = |job_type: &str| long.iter().any(|lease| lease.job_type == job_type);
     let holds_slots =
         |cause: &&Cause| matches!(&cause.blame, Blame::InSlots(it) if is_stuck(&it.runs.job_type));
-    if let Some(cause) = causes.iter().find(holds_slots) {
+    let only_starts = causes.first().filter(|cause| cause.blame == Blame::OnlyStarts);
+    if let Some(cause) = only_starts.or(causes.iter().find(holds_slots)) {
         return words::with_cause(cause, judged);
     }
     // While jobs wait, a mark reads as their cause. Stuck jobs of several types, or of a worker that may be gone, point to the workers.
@@ -116,7 +117,9 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     let status = facts.roster().of_lease(lease);
     let mut evidence = Vec::new();
     if let Some(why) = facts.about_doubt(&lease.holder, status) {
-        evidence.extend([format!("its worker {}", how_likely_gone(status)), why]);
+        evidence.extend([about_worker_in_doubt(facts, lease, status), why]);
+    } else if status.evidence != WorkerEvidence::Heartbeat {
+        evidence.extend(about_idle_holder(facts, lease));
     }
     let bound = if lease.is_start_known() { "" } else { "at least " };
     let time = age(lease.known_run_s(facts.sample.taken_at)?);
@@ -124,6 +127,13 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
     let judged = Judged { title: Some("a job runs long"), ..Judged::bad(jobs) }.pending_until(false);
     Some(judged.blaming(Culprit::of_lease(lease)).because(evidence.join(" · ")))
+}
+
+/// A session that may have been another worker's says less than its own missing claims.
+fn about_worker_in_doubt(facts: Facts<'_>, lease: &Lease, status: WorkerStatus) -> String {
+    let idle =
+        about_idle_holder(facts, lease).filter(|_| status.evidence == WorkerEvidence::SomeSessionEnded);
+    idle.unwrap_or_else(|| format!("its worker {}", how_likely_gone(status)))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
@@ -160,11 +170,14 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &Long
         let status = facts.roster().of_lease(lease);
         match facts.about_doubt(&lease.holder, status) {
             Some(why) => {
-                all.insert(0, format!("its worker {}", how_likely_gone(status)));
+                all.insert(0, about_worker_in_doubt(facts, lease, status));
                 all.push(why);
             }
             None if run.is_worker_alive => all.push("its worker counts as alive".to_owned()),
-            None => all.push("its worker may be alive".to_owned()),
+            None => match about_idle_holder(facts, lease) {
+                Some(idle) => all.insert(0, idle),
+                None => all.push("nothing shows whether its worker lives".to_owned()),
+            },
         }
     }
     if run.dated_by == DatedBy::OtherTimes {

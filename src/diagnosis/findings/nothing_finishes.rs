@@ -53,9 +53,9 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     let is_ripe = facts.waits().latest.is_late() || stall.seconds > STOPPED_AFTER_S;
     let are_gone = matches!(cause.blame, Blame::Workers { .. });
     let mut evidence = Vec::from_iter(are_gone.then(|| START_WORKERS.to_owned()));
-    evidence.extend(restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe));
     evidence
         .extend([format!("{figure} running, none finished for {}", age(stall.seconds)), facts.waiting()]);
+    evidence.extend(restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe));
     let title = are_gone.then_some("the workers have probably gone");
     let judged =
         Judged { title, ..Judged::bad(figure) }.pending_until(is_ripe).because(evidence.join(" · "));

@@ -2,7 +2,7 @@
 
 pub(crate) mod counts;
 pub(super) mod lost_runs;
-
+pub(super) mod next_step;
 pub(super) mod rescue;
 pub(super) mod restart;
 pub(super) mod rows;

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::next_step;
 use super::restart::restart_advice;
 use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use super::uncompared::uncompared_runs;
@@ -93,10 +94,11 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     };
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
     row.damage = format!("{held}; {compared}");
-    vec![Summary { stuck: Some(stuck), ..unless_alive(facts, &leases, row) }]
+    vec![Summary { stuck: Some(stuck), ..with_step(facts, &leases, row) }]
 }
 
-fn unless_alive(facts: Facts<'_>, leases: &[&Lease], row: Summary) -> Summary {
+fn with_step(facts: Facts<'_>, leases: &[&Lease], mut row: Summary) -> Summary {
+    row.step = Some(next_step::for_stuck(facts, leases));
     if restart_advice(facts, leases).is_some() { row.without(Remedy::Release) } else { row }
 }
 
@@ -117,7 +119,7 @@ fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
     row.title = format!("{jobs} {verb} run for {}", age(seconds));
     Summary {
         stuck: Some(StuckJobs { are_workers_replaced, ..collect(&leases, false) }),
-        ..unless_alive(facts, &leases, row)
+        ..with_step(facts, &leases, row)
     }
 }
 
@@ -147,7 +149,7 @@ pub(in crate::diagnosis) fn standstill(facts: Facts<'_>, row: Summary) -> Vec<Su
     if leases.is_empty() {
         return vec![row];
     }
-    vec![Summary { stuck: Some(collect(&leases, false)), ..unless_alive(facts, &leases, row) }]
+    vec![Summary { stuck: Some(collect(&leases, false)), ..with_step(facts, &leases, row) }]
 }
 
 fn queue_with_most(leases: &[&Lease], served: Served) -> Option<String> {

@@ -40,6 +40,8 @@ pub(crate) struct Summary {
     pub is_hopeless: bool,
     /// Those of its finding that fit this row, the best first.
     pub remedies: Vec<Remedy>,
+    /// What to do if no remedy is safe.
+    pub step: Option<NextStep>,
     /// Whether the failed jobs needn't wait for a fix.
     pub may_retry: bool,
     /// The pid of the culprit, if that's idle in a transaction.
@@ -50,6 +52,20 @@ pub(crate) struct Summary {
     pub running_job: Option<String>,
     /// Whether it keeps the level of its finding, although another row of that explains a harm.
     pub is_harmless: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum NextStep {
+    /// A few words, where no key helps.
+    Do(String),
+    /// Only a person can tell whether the holder is gone.
+    ReleaseIfGone { has_one_worker: bool },
+}
+
+impl NextStep {
+    pub(in crate::diagnosis) fn restart_workers() -> Self {
+        Self::Do("restart the workers".to_owned())
+    }
 }
 
 /// What a line of the configuration needs to know about the jobs that wait in one named queue.

@@ -2,12 +2,10 @@
 
 use super::shown_facts::ShownFacts;
 use crate::diagnosis::assessment::problem::{Problem, Stage};
-use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::forecast::{direction, forecast};
 use crate::model::{Lease, WorkerEvidence};
-use crate::text::{count, rate};
 
 const MOST: usize = 3;
 
@@ -23,11 +21,6 @@ impl Facts<'_> {
         }
         let mut shown = ShownFacts::of(sentence);
         all.extend(about_stuck_holders(*self, row, &mut shown));
-        if row.with_consequences().any(|it| it.finding.is_about_waiting_jobs()) {
-            all.extend(about_flow(*self));
-            // Beside stuck jobs, it would read as being about their worker.
-            all.extend(about_live_workers(*self).filter(|_| row.summary.stuck.is_none()));
-        }
         all.retain(|statement| !shown.new_in(statement).is_empty());
         all.truncate(MOST);
         all
@@ -45,10 +38,6 @@ fn about_stuck_holders(facts: Facts<'_>, row: &Problem, shown: &mut ShownFacts) 
     let stuck = row.summary.stuck.as_ref().filter(|stuck| !stuck.are_abandoned)?;
     let is_stuck = |lease: &&Lease| stuck.ids.contains(&lease.id);
     let leases = Vec::from_iter(facts.leases().iter().filter(is_stuck));
-    if let Some(advice) = restart_advice(facts, &leases) {
-        let is_due = row.stage == Stage::Open && !shown.new_in(&advice).is_empty();
-        return is_due.then(|| format!("To free slots, {advice}"));
-    }
     let lease = leases.first()?;
     let status = facts.roster().of_lease(lease);
     let doubt = facts.about_doubt(&lease.holder, status)?;
@@ -57,21 +46,4 @@ fn about_stuck_holders(facts: Facts<'_>, row: &Problem, shown: &mut ShownFacts) 
     }
     let is_new = !shown.new_in(&doubt).is_empty();
     is_new.then(|| format!("All workers have restarted since job {} began", lease.id))
-}
-
-fn about_flow(facts: Facts<'_>) -> Option<String> {
-    let arrived = facts.trend.now.arrived.filter(|_| facts.sample.flow.arrived.is_current())?;
-    let bound = if facts.sample.flow.arrived.is_bound() { " or more" } else { "" };
-    (arrived > 0.0).then(|| format!("New jobs arrive at {}{bound}", rate(arrived)))
-}
-
-/// Only heartbeats show that.
-fn about_live_workers(facts: Facts<'_>) -> Option<String> {
-    let roster = facts.roster();
-    let alive = roster.alive().filter(|worker| worker.status.evidence == WorkerEvidence::Heartbeat);
-    match alive.count() {
-        0 => None,
-        1 => Some("1 worker sends heartbeats".to_owned()),
-        workers => Some(format!("{} workers send heartbeats", count(workers as u64))),
-    }
 }

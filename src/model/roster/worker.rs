@@ -173,6 +173,11 @@ impl RosterEntry {
         self.report().is_some() && self.last_claim.is_some_and(|at| self.first_listed <= at)
     }
 
+    /// Whether pgwake has watched it since its last claim.
+    pub(crate) fn was_listed_before_last_claim(&self) -> bool {
+        self.last_claim.is_some_and(|at| self.first_listed <= at + RECENT_CLAIM)
+    }
+
     pub(super) fn last_sign(&self) -> Option<DateTime<Utc>> {
         self.last_heartbeat().max(self.last_claim)
     }

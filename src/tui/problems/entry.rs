@@ -1,11 +1,11 @@
 //! The text of one problem, or of the verdict.
 
 use super::drain;
-use super::keys::{self, Offer};
+use super::keys::{self, Ending};
 use crate::diagnosis::{Diagnosis, Level, Problem, Stage};
 use crate::text::width;
 use crate::tui::Ui;
-use crate::tui::paint::{pieces_width, shorten_middle};
+use crate::tui::paint::shorten_middle;
 
 /// Cells to the left of the title, and of the lines below it.
 pub(super) const INDENT: u16 = 3;
@@ -23,7 +23,7 @@ pub(super) struct Entry {
     beside: Vec<String>,
     /// The first entry has it below the title.
     pub sentence: Option<String>,
-    pub offer: Option<Offer>,
+    pub ending: Ending,
     /// Its place among the problems.
     pub place: Option<usize>,
     pub is_selected: bool,
@@ -37,12 +37,12 @@ impl Entry {
             title: drain::title(ui, verdict).map_or_else(|| verdict.headline.clone(), str::to_owned),
             beside: vec![verdict.brief.clone()],
             sentence: None,
-            offer: keys::explain(ui),
+            ending: Ending::of_key(keys::explain(ui)),
             place: None,
             is_selected: false,
         };
         if width(&verdict.brief) > entry.room_beside(ui, columns) {
-            entry.offer = None;
+            entry.ending = Ending::default();
         }
         if width(&verdict.brief) > entry.room_beside(ui, columns) {
             entry.sentence = entry.beside.pop();
@@ -67,7 +67,7 @@ impl Entry {
         if !summary.damage.is_empty() && summary.stuck.is_none() && row.stage != Stage::Over {
             beside.insert(if row.is_quiet() { 0 } else { beside.len() }, summary.damage.clone());
         }
-        Self {
+        let mut entry = Self {
             level: (!row.is_quiet()).then(|| row.level()),
             is_pending: row.stage == Stage::Pending,
             title: shorten_middle(
@@ -78,15 +78,25 @@ impl Entry {
             sentence: Some(
                 summary.error.clone().unwrap_or_else(|| ui.app.with_short_types(&row.sentence())),
             ),
-            offer: keys::of_row(ui, row, is_selected),
+            ending: keys::of_row(ui, row, is_selected),
             place: Some(place),
             is_selected,
+        };
+        // A key never stands without its condition.
+        if usize::from(INDENT + MARGIN) + width(&entry.title) + 2 + entry.ending.width(ui) > columns.into()
+            && !entry.ending.words.is_empty()
+        {
+            entry.ending = Ending::default();
         }
+        entry
     }
 
     /// Cells between the title and the key.
     fn room_beside(&self, ui: Ui<'_>, columns: u16) -> usize {
-        let key = self.offer.map_or(0, |offer| pieces_width(&offer.pieces(ui)) + 2 + usize::from(MARGIN));
+        let key = match self.ending.width(ui) {
+            0 => 0,
+            cells => cells + 2 + usize::from(MARGIN),
+        };
         usize::from(columns - INDENT).saturating_sub(width(&self.title) + 2 + key)
     }
 

@@ -1,10 +1,11 @@
 //! The one key of a problem's row, and the hints below the rows.
 
 use crate::config::keys::{Action, Scope};
-use crate::diagnosis::{Problem, Remedy, Stage};
+use crate::diagnosis::{NextStep, Problem, Remedy, Stage};
 use crate::model::Screen;
+use crate::text::width;
 use crate::tui::hints::{is_allowed, is_here, key_label, usable, would_help};
-use crate::tui::paint::Piece;
+use crate::tui::paint::{Piece, pieces_width};
 use crate::tui::state::aim_of;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
@@ -47,8 +48,51 @@ fn works_here(ui: Ui<'_>, action: Action) -> bool {
     would_help(ui, action) && ui.app.keys().binding(action).is_some_and(|binding| is_here(ui, binding))
 }
 
-/// The safe next step, from where the cursor is.
-pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Offer> {
+/// What stands at the end of a problem's line: a key, a few words, or a key with its condition.
+#[derive(Clone, Default)]
+pub(super) struct Ending {
+    pub words: String,
+    pub offer: Option<Offer>,
+}
+
+impl Ending {
+    pub(super) fn of_key(offer: Option<Offer>) -> Self {
+        Self { words: String::new(), offer }
+    }
+
+    pub(super) fn width(&self, ui: Ui<'_>) -> usize {
+        width(&self.words) + self.offer.map_or(0, |offer| pieces_width(&offer.pieces(ui)))
+    }
+}
+
+/// The next step of a problem. A safe key comes before words, and those come before a key that only shows more.
+pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Ending {
+    let words = |words: &str| Ending { words: words.to_owned(), offer: None };
+    match row.next_step().filter(|_| safe_remedies(ui, row).is_empty()) {
+        Some(NextStep::Do(step)) => words(&step),
+        Some(NextStep::ReleaseIfGone { has_one_worker })
+            if ui.app.list() == List::Problems || reaches(ui, row, Remedy::Release, false) =>
+        {
+            if usable(ui, &[Remedy::Release]).is_empty() {
+                return Ending::of_key(key_of_row(ui, row, is_selected));
+            }
+            let needs_cursor = !reaches(ui, row, Remedy::Release, is_selected);
+            let offer = Some(Offer { needs_cursor, ..Offer::new(Remedy::Release.key(), "releases") });
+            Ending {
+                offer,
+                ..words(if has_one_worker {
+                    "if that worker is gone, "
+                } else {
+                    "if those workers are gone, "
+                })
+            }
+        }
+        _ => Ending::of_key(key_of_row(ui, row, is_selected)),
+    }
+}
+
+/// The safe key, from where the cursor is.
+fn key_of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Offer> {
     if row.stage == Stage::Recovering {
         return None;
     }

@@ -168,8 +168,9 @@ fn draw_entry(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entry: &Entry, text: &[S
         paint::draw_text(buf, x, y, area.right().saturating_sub(x), line, ui.style(role));
         x = area.x + INDENT;
     }
-    if let Some(offer) = entry.offer {
-        let x = area.right().saturating_sub(pieces_width(&offer.pieces(ui)) as u16 + entry::MARGIN);
+    let x = area.right().saturating_sub(entry.ending.width(ui) as u16 + entry::MARGIN);
+    let x = paint::draw_text(buf, x, area.y, area.right() - x, &entry.ending.words, ui.style(Role::Text));
+    if let Some(offer) = entry.ending.offer {
         draw_offer(ui, buf, from(Rect { height: 1, ..area }, x), offer);
     }
     select_on_click(ui, area, entry);

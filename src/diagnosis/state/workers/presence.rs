@@ -43,7 +43,7 @@ pub(in crate::diagnosis) fn presence<'a>(facts: Facts<'a>) -> Presence<'a> {
     }
     let has_heartbeats = facts.sample.library_workers.is_current();
     if has_heartbeats && alive == 0 && is_deserted(facts, last) {
-        return absence(facts, "none is registered");
+        return absence(facts, "no worker is registered");
     }
     // A worker that has just started sends heartbeats before it's elected.
     if alive == 0 && is_leaderless(facts) {

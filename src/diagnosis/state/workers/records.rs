@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::type_flow::seen_types;
 use crate::diagnosis::state::workers::signs_of_life::about_refused_claims;
+use crate::model::TypeCount;
 use crate::model::{BudgetState, Roster, RosterEntry, Trouble, WorkerRow, WorkerSessions};
 use crate::text::{age, ago, counted};
 
@@ -101,6 +103,11 @@ pub(in crate::diagnosis) fn why_probably_unserved(facts: Facts<'_>) -> Option<St
         || !facts.reports_no_workers()
         || facts.at_work() > Some(0)
     {
+        return None;
+    }
+    // The same sessions have run such jobs before, so they serve them. They may hang.
+    let has_run = |of: &TypeCount| seen_types(facts).iter().any(|seen| seen.job_type == of.job_type);
+    if sessions.ended.is_none() && facts.ready_types().any(has_run) {
         return None;
     }
     if facts.has_statement_in(still) {
