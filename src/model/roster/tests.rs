@@ -51,7 +51,7 @@ fn departure(application: &str, second: i64) -> Departure {
         worker: format!("{application} on local"),
         application: application.to_owned(),
         at: at(second),
-        uncertain: false,
+        ..Departure::default()
     }
 }
 

@@ -43,6 +43,21 @@ pub struct Departure {
     pub at: DateTime<Utc>,
     /// The session showed only its transactions, so it may be another program's.
     pub uncertain: bool,
+    /// The session was seen to listen for this queue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub listened: bool,
+}
+
+/// The sessions with one application and address that listen for a queue.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ListeningClient {
+    /// Its application and address.
+    pub worker: String,
+    pub sessions: u64,
+    /// When the oldest of them began.
+    pub since: DateTime<Utc>,
 }
 
 /// A session has begun that listens or claims, and it takes the place of none of the same client.
@@ -155,6 +170,9 @@ pub struct Clients {
     pub departures: Vec<Departure>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub arrivals: Vec<Arrival>,
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub listeners: Vec<ListeningClient>,
     /// Whether pgwake sees all sessions, and none was seen to listen for this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_listener: bool,

@@ -6,19 +6,21 @@
 //! A listener's channel is one of the queue's, or is named after its library. A client is an address, a role and an
 //! application name. Sessions that it loses together count once, unless each of them listened.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::claiming::{Claiming, Sign};
-use crate::model::{Departure, Reconnected};
+use crate::model::{Departure, ListeningClient, Reconnected};
 use crate::postgres::{Error, Fields, Param, Session, column, fill, raw_text};
 use crate::queue::Queue;
 use crate::text::{StatementWords, channel_after, without_line_comments};
 
 const MAX_SESSIONS: usize = 2000;
+/// No screen has more rows.
+const MAX_CLIENTS: usize = 100;
 /// How long a session that has ended waits for its successor.
 const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
 /// Sessions of one client that end within this time were lost together.
@@ -353,6 +355,8 @@ impl Listeners {
                     application: session.client.application.clone(),
                     at: *missed_at,
                     uncertain: !is_worker,
+                    // A worker that stops in order may run UNLISTEN first.
+                    listened: is_worker && session.ran_listen || are_of(&session.channels, queue),
                 });
             }
         }
@@ -379,6 +383,22 @@ impl Listeners {
             }
         }
         listening.is_empty() || listening.contains(&client)
+    }
+
+    /// By name, so that a sample changes only if they do.
+    pub(super) fn listening_clients(&self, queue: &Queue) -> Vec<ListeningClient> {
+        let mut clients: BTreeMap<String, ListeningClient> = BTreeMap::new();
+        for session in self.live.values().filter(|it| it.client.is_here && are_of(&it.channels, queue)) {
+            let worker = session.client.name();
+            let client = clients.entry(worker.clone()).or_insert(ListeningClient {
+                worker,
+                sessions: 0,
+                since: session.started,
+            });
+            client.sessions += 1;
+            client.since = client.since.min(session.started);
+        }
+        clients.into_values().take(MAX_CLIENTS).collect()
     }
 
     pub(super) fn has_listener_of(&self, queue: &Queue) -> bool {

@@ -167,6 +167,7 @@ impl ClientWatch {
             };
             if !self.is_behind_pooler {
                 state.departures.update(queue, &self.listeners, sample);
+                sample.clients.listeners = self.listeners.listening_clients(queue);
                 state.arrivals.update(&self.listeners.worker_sessions(queue), sample);
             }
             let has_listener = self.listeners.has_listener_of(queue);
