@@ -79,8 +79,8 @@ fn a_graph_is_bright_only_for_the_time_of_its_alert() {
         });
     }
     let buf = super::view::buffer(&app, &Theme::load("dark").unwrap(), SMALL);
-    // the lowest line of the graph above
-    let y = rows(&app, SMALL).iter().position(|row| row.contains("│ Leases")).unwrap() as u16 - 1;
+    // the lowest line of the graph above, behind a rule
+    let y = rows(&app, SMALL).iter().position(|row| row.contains("│ Leases")).unwrap() as u16 - 2;
     let bars = (45..78).map(|x| &buf[(x, y)]).filter(|cell| cell.symbol() != " ");
     let mut is_dim: Vec<bool> =
         bars.map(|cell| cell.modifier.contains(ratatui::style::Modifier::DIM)).collect();

@@ -70,7 +70,11 @@ fn row_of(app: &App, size: (u16, u16), name: &str) -> u16 {
 /// The graph of a row as runs of looks: `_` is blank, `!` has the colour of `role`, and `.` is any other bar.
 fn looks(app: &App, name: &str, role: Role) -> String {
     let theme = Theme::load("dark").unwrap();
-    let (buf, y) = (buffer(app, &theme, SMALL), row_of(app, SMALL, name));
+    let (buf, mut y) = (buffer(app, &theme, SMALL), row_of(app, SMALL, name));
+    // the lowest line of the graph
+    while (1..14).all(|x| buf[(x, y + 1)].symbol() == " ") {
+        y += 1;
+    }
     let mut looks = Vec::new();
     for cell in (45..78).map(|x| &buf[(x, y)]) {
         looks.push(match cell.symbol() {

@@ -5,8 +5,10 @@ use pgwake::config::Thresholds;
 use pgwake::diagnosis::Tracker;
 use pgwake::diagnosis::headline::Diagnosis;
 use pgwake::model::*;
+use pgwake::tui::state::Setup;
 
 use super::fixtures::*;
+use super::view::assert_shows;
 
 /// A library's queue in which mails have waited for `waited_s`, and nothing has moved for `quiet_s`.
 pub(super) fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> Sample {
@@ -66,6 +68,22 @@ fn a_worker_that_asks_and_takes_nothing_serves_other_queues_but_a_frozen_one_doe
     };
     assert_eq!(standstill(active(1), false), "type-waits");
     assert_eq!(standstill(active(69), false), "nothing-starts");
+}
+
+#[test]
+fn workers_that_have_run_these_jobs_and_take_none_any_more_need_a_restart() {
+    let mut sample = waiting(END, 3, 70.0, 70);
+    let sessions =
+        WorkerSessions { workers: 1, last_active: Some(sample.taken_at), ..WorkerSessions::default() };
+    sample.activity.sessions = Reading::exact(sessions, sample.taken_at);
+    let last = sample.taken_at - TimeDelta::seconds(70);
+    let mail =
+        SeenRuns { job_type: "mail".to_owned(), runs: 9, longest_s: 1.0, last, ..SeenRuns::default() };
+    sample.activity.pace.as_mut().unwrap().runs = vec![mail];
+    assert_eq!(verdict(&sample).name, "nothing-starts");
+    let mut app = connected(Setup { read_only: Some("--read-only".to_owned()), ..setup() });
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    assert_shows(&app, (80, 24), &["no job starts", "restart the workers"]);
 }
 
 #[test]

@@ -93,9 +93,50 @@ fn heard_at(times_ms: &[u64]) -> App {
 fn where_no_worker_reports_each_wake_up_stands_at_its_time() {
     let shown = rows(&heard_at(&[150, 350, 850, 860]), (80, 24), now_at(END as f64 - 3.0));
     assert!(row(&shown, "│ wake-ups ").contains("·↓·↓····2·"), "{shown:#?}");
-    for gap in ["+200ms", "+500ms", "+10.0ms"] {
-        row(&shown, gap);
+}
+
+#[test]
+fn each_listener_has_a_row_with_its_reconnects_which_are_one_event() {
+    let mut app = connected(setup());
+    let mut reconnects = Vec::new();
+    for second in END - 60..=END {
+        let mut sample = quiet(second);
+        let at = sample.taken_at;
+        sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+        if second > END - 60 && (END - second).is_multiple_of(15) {
+            let worker = "app on web-1".to_owned();
+            reconnects.push(Reconnected {
+                worker,
+                at,
+                seen: true,
+                listens: true,
+                ..Reconnected::default()
+            });
+        }
+        sample.clients.reconnects.clone_from(&reconnects);
+        sample.clients.listeners =
+            vec![ListeningClient { worker: "app on web-1".to_owned(), sessions: 2, since: at }];
+        let left_at = quiet(END - 30).taken_at;
+        let left = Departure {
+            worker: "app on web-2".to_owned(),
+            at: left_at,
+            listened: true,
+            ..Departure::default()
+        };
+        sample.clients.departures = Vec::from_iter((at >= left_at).then_some(left));
+        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
     }
+    press(&mut app, Key::Char('6'));
+    let shown = rows(&app, (120, 36), end());
+    let words = |name| Vec::from_iter(row(&shown, name).split_whitespace().map(str::to_owned));
+    assert_eq!(words("app on web-1")[4..7], ["2", "sessions", "4"], "{shown:#?}");
+    assert_eq!(row(&shown, "app on web-1").matches('╻').count(), 4, "{shown:#?}");
+    assert_eq!(words("app on web-2")[4..8], ["left", "30s", "ago", "0"], "{shown:#?}");
+    assert!(row(&shown, "app on web-2").contains("━    "), "{shown:#?}");
+
+    press(&mut app, Key::Char('7'));
+    let events = rows(&app, (120, 36), end()).concat();
+    assert!(events.matches("reconnected").count() == 1 && events.contains("(4 times)"), "{events}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{
     Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality, Reach, TypeRecord,
 };
-use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
+use crate::text::{age, ago, at_most_ago, count, counted, fit_apart, millis, pad_left};
 
 use crate::tui::screens::job_list::state_cell;
 
@@ -37,9 +37,11 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     if let Some(sample) = ui.app.sample()
         && let Some(at) = sample.activity.successes.time_of(name)
     {
-        let when = ago((ui.app.server_now(ui.now) - at).as_seconds_f64().max(0.0));
-        let or_later = if sample.may_miss_successes() { ", or later" } else { "" };
-        page.fields([("succeeded", when + or_later)]);
+        let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64().max(0.0);
+        page.fields([(
+            "succeeded",
+            if sample.may_miss_successes() { at_most_ago(seconds) } else { ago(seconds) },
+        )]);
     }
     if let Some(record) = &line.record {
         let now = ui.app.server_now(ui.now);
@@ -253,18 +255,24 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
 
 fn add_ends(page: &mut Page<'_>, record: &TypeRecord) {
     let (hour, day) = (record.last_hour, record.last_day);
+    let app = page.ui.app;
+    // These are read less often than the counts in the type's row.
+    let read_at = app.sample().and_then(|sample| sample.activity.past.at());
+    let dated = |ends: String| match read_at.filter(|_| !ends.is_empty()) {
+        Some(at) => format!("{ends}, counted at {}", app.clock(at)),
+        None => ends,
+    };
     if hour != day || !hour.is_bound {
-        return page.fields([("last hour", describe_ends(hour)), ("last day", describe_ends(day))]);
+        return page.fields([("last hour", dated(describe_ends(hour))), ("last day", describe_ends(day))]);
     }
     // What's known is less than an hour.
     let ends = describe_ends(EndedJobs { is_bound: false, ..hour });
-    let app = page.ui.app;
     let text = match app.sample().and_then(|sample| sample.activity.past.value()).map(|past| past.reach) {
         _ if ends.is_empty() => return,
         Some(Reach::Since(at)) => {
-            format!("{ends} since {}", app.short_clock(at, app.server_now(page.ui.now)))
+            dated(format!("{ends} since {}", app.short_clock(at, app.server_now(page.ui.now))))
         }
-        _ => format!("{ends}, and older jobs may be gone"),
+        _ => dated(ends) + "; older jobs may be gone",
     };
     page.fields([("ended", text)]);
 }

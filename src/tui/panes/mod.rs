@@ -39,7 +39,7 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    let heights = figures::Heights::new(figures::leading_tile(ui), rows.saturating_sub(figures::SMALLEST));
+    let heights = figures::Heights::new(rows.saturating_sub(figures::SMALLEST));
     figures::draw(ui, buf, charts, heights);
     lists
 }

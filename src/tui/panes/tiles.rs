@@ -151,7 +151,10 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
     if vitals.claim_success.value().is_some() {
         figure(page, "success", &vitals.claim_success, |share| match share {
             Some(share) => {
-                format!("{} of the last minute's claims got jobs (needs {needs:.0}%)", percent(*share))
+                format!(
+                    "{} of the last minute's claims got jobs, while jobs were waiting (needs {needs:.0}%)",
+                    percent(*share)
+                )
             }
             None => "no claims in the last minute".to_owned(),
         });

@@ -150,20 +150,6 @@ impl Theme {
         self.background.unwrap_or(Color::Black)
     }
 
-    /// A colour on its way into the background: whole at a `strength` of 1. With few colours or none, it stays as it is.
-    pub(super) fn faded(&self, colour: Color, strength: f64) -> Color {
-        let is_fixed = matches!(colour, Color::Rgb(..) | Color::Indexed(16..));
-        let (Some((r, g, b)), Some(ground)) =
-            (colour::rgb(colour).filter(|_| is_fixed), colour::rgb(self.ground()))
-        else {
-            return colour;
-        };
-        let mix =
-            |own: u8, ground: u8| (f64::from(own) * strength + f64::from(ground) * (1.0 - strength)) as u8;
-        let mixed = Color::Rgb(mix(r, ground.0), mix(g, ground.1), mix(b, ground.2));
-        if matches!(colour, Color::Rgb(..)) { mixed } else { colour::nearest(mixed) }
-    }
-
     pub fn is_dark(&self) -> bool {
         colour::rgb(self.ground()).is_none_or(|ground| colour::luminance(ground) < 0.2)
     }

@@ -84,8 +84,6 @@ pub(in crate::tui) struct Look<'a, R> {
 pub(in crate::tui) struct Graphs<'a, R> {
     /// It may have no width.
     pub area: Rect,
-    /// More than one only if all rows then fit.
-    pub lines_per_row: u16,
     pub draw: &'a dyn Fn(&mut Buffer, Rect, &R),
 }
 
@@ -156,7 +154,7 @@ impl<R: Row> Grid<'_, R> {
         let mut y = area.y;
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
             let lines = wrapped.as_ref().map_or(&[][..], |(lines, _)| &lines[i]);
-            let height = graphs.as_ref().map_or(lines.len().max(1) as u16, |it| it.lines_per_row);
+            let height = lines.len().max(1) as u16;
             let at_cursor = i == selection.row();
             let selected = at_cursor && selection.key().is_some();
             let mark = match (selected, at_cursor && selection.is_gone()) {
@@ -196,12 +194,12 @@ impl<R: Row> Grid<'_, R> {
             }
             let own = Rect::new(inner.x, y, inner.width, height);
             if selected {
-                paint::select(ui, buf, if graphs.is_some() { Rect { height: 1, ..own } } else { own });
+                paint::select(ui, buf, own);
             }
             if let Some(graphs) = &graphs {
                 (graphs.draw)(buf, Rect { y, height, ..graphs.area }, row);
             }
-            if wrapped.is_some() || height > 1 {
+            if wrapped.is_some() {
                 let whole = Rect { width: area.width, ..own };
                 ui.zones.borrow_mut().add(whole, Msg::Row { list: self.list, row: i, top });
             }

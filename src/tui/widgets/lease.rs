@@ -73,7 +73,7 @@ pub(in crate::tui) fn held_and_usual(lease: &Lease, facts: Facts<'_>, now: DateT
     }
 }
 
-/// `now`, `42s ago`, `≤42s ago` if later claims may have gone unseen, or `—` if pgwake has seen no claim.
+/// `now`, `42s ago`, `within 42s` if later claims may have gone unseen, or `—` if pgwake has seen no claim.
 pub(in crate::tui) fn last_claim_text(ui: Ui<'_>, line: &WorkerLine) -> String {
     match line.last_claim.map(|at| (ui.app.server_now(ui.now) - at).as_seconds_f64()) {
         None => "—".to_owned(),

@@ -1,6 +1,6 @@
 //! A reading as text: the value and its quality, or why there is none.
 
-use crate::model::{Cause, Quality, Reading, Sample};
+use crate::model::{Cause, Quality, Reading, Sample, Trouble};
 use crate::text::{age, count};
 use crate::tui::paint::Piece;
 use crate::tui::{Role, Ui};
@@ -37,9 +37,18 @@ pub(in crate::tui) fn format_reading<T>(
     let value = with_quality(reading.quality(), &text(value));
     let old = || how_old(ui, reading);
     match reading.trouble() {
-        Some(why) => ReadingText { value, note: Some(format!("{}, {why}", old())), role: Role::Dim },
+        Some(why) => ReadingText { value, note: Some(why_old(ui, reading, why)), role: Role::Dim },
         None if ui.app.is_stale(ui.now) => ReadingText { value, note: Some(old()), role: Role::Dim },
         None => ReadingText { value, note: None, role: Role::Text },
+    }
+}
+
+/// `14s old, timed out`.
+pub(in crate::tui) fn why_old<T>(ui: Ui<'_>, reading: &Reading<T>, why: &Trouble) -> String {
+    match why {
+        // "14s old, locked" would read as the age of a lock.
+        Trouble::Locked => "from before the lock".to_owned(),
+        _ => format!("{}, {why}", how_old(ui, reading)),
     }
 }
 

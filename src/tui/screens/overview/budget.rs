@@ -1,14 +1,14 @@
 //! How many lines each part of the Overview gets.
 //!
-//! The done jobs and the five figures always have one each. Then come the sick rows, a few healthy ones, and two lines of
-//! evidence. Then the graphs grow, and then come the events and further rows. No height follows the number of jobs.
+//! The done jobs and the five figures always have one each. Then come the sick rows, a few healthy ones, and a few lines below the
+//! axis and for the graphs. Then come all further rows, and the figures get the rest. No height follows a sample.
 
 use crate::tui::state::FEW_ROWS;
 use crate::tui::widgets::figures;
 
-const EVIDENCE: u16 = 2;
+/// For evidence and events.
+const FIRST_BELOW: u16 = 2;
 const FIRST_GROWTH: u16 = 3;
-const FEW_EVENTS: u16 = 3;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct RowCount {
@@ -20,18 +20,17 @@ pub(super) struct RowCount {
 pub(super) struct Wants {
     pub holders: RowCount,
     pub types: RowCount,
-    pub has_evidence: bool,
     /// Which list is served first, if only one has room.
     pub types_first: bool,
 }
 
-/// A list's lines include its heading. The graphs get what's left.
+/// A list's lines include its heading.
 #[derive(Default)]
 pub(super) struct Budget {
     pub holders: u16,
     pub types: u16,
-    pub evidence: u16,
-    pub events: u16,
+    /// The most that the figures may have beyond one line each.
+    pub graphs: u16,
     left: u16,
 }
 
@@ -41,12 +40,10 @@ impl Budget {
         // One more line sums up the others.
         budget.grow_lists(wants, |rows| rows.sick + 1);
         budget.grow_lists(wants, |_| FEW_ROWS as u16);
-        budget.evidence = budget.take(if wants.has_evidence { EVIDENCE } else { 0 });
-        budget.take(FIRST_GROWTH);
-        budget.events = budget.take(FEW_EVENTS);
-        // Of the rest, the graphs keep at least a third.
-        budget.take(budget.left / 3);
+        budget.take(FIRST_BELOW);
+        budget.graphs = budget.take(FIRST_GROWTH);
         budget.grow_lists(wants, |rows| rows.all);
+        budget.graphs += budget.left;
         budget
     }
 

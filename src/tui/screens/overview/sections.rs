@@ -29,14 +29,6 @@ const SHORTEST_NAME: usize = 12;
 
 type Cells = Vec<Vec<Piece>>;
 
-#[derive(Clone, Copy)]
-pub(super) struct Lines {
-    /// For the heading, and one for each row.
-    pub of_list: u16,
-    /// Further lines for each sick row.
-    pub more_for_sick: u16,
-}
-
 /// One list of the picture.
 struct Section<'a, C: ColumnName> {
     list: List,
@@ -61,7 +53,7 @@ pub(super) fn rows_of(ui: Ui<'_>, list: List) -> RowCount {
     RowCount { all: all.min(1_000) as u16, sick: table.ranking.sick.min(1_000) as u16 }
 }
 
-pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture, lines: Lines) {
+pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
     use WorkerColumn::{Expiry, Held, Longest, Name, State};
     let mut notes = filter_title(ui, List::Workers);
     notes.extend(ui.app.sample().into_iter().flat_map(|sample| title_note(ui, sample.shown_holders())));
@@ -77,7 +69,7 @@ pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture, lines
         graph: row_graphs::of_holder,
         about_others: about_other_workers,
     };
-    section.draw(ui, buf, picture, lines);
+    section.draw(ui, buf, picture);
 }
 
 fn about_other_workers(others: &[&WorkerLine]) -> String {
@@ -112,14 +104,14 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
         graph: row_graphs::of_type,
         about_others: |_| String::new(),
     };
-    section.draw(ui, buf, picture, Lines { of_list: picture.texts.height, more_for_sick: 0 });
+    section.draw(ui, buf, picture);
 }
 
 impl<C: ColumnName> Section<'_, C>
 where
     C::Row: Row,
 {
-    fn draw(&self, ui: Ui<'_>, buf: &mut Buffer, picture: Picture, lines: Lines) {
+    fn draw(&self, ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
         let Picture { texts, graphs, axis } = picture;
         if texts.height < 2 || texts.width <= MARK {
             return;
@@ -138,11 +130,10 @@ where
         }
         let cursor =
             table.selection.key().filter(|_| ui.app.list() == self.list).map(|_| table.selection.row());
-        let shown = self.choose(table, cursor, usize::from(lines.of_list - 1));
+        let shown = self.choose(table, cursor, usize::from(texts.height - 1));
         for row in &shown {
             let line = self.rows[*row];
             let mark = (self.mark)(ui, line);
-            let height = if mark.is_some() { 1 + lines.more_for_sick } else { 1 };
             draw_mark(ui, buf, line_at(y), mark);
             let mut x = texts.x + MARK;
             for (cell, cells) in (self.cells)(ui, line, Widths::new(&widths)).iter().zip(&widths) {
@@ -156,10 +147,10 @@ where
                 paint::select(ui, buf, line_at(y));
             }
             let bars = (self.graph)(ui, axis, Subject::One((self.name)(line)));
-            row_graphs::draw(ui, buf, Rect { y, height, ..graphs }, axis, &bars);
-            let whole = Rect { width: graphs.right() - texts.x, height, ..line_at(y) };
+            row_graphs::draw(ui, buf, Rect { y, height: 1, ..graphs }, axis, &bars);
+            let whole = Rect { width: graphs.right() - texts.x, ..line_at(y) };
             ui.zones.borrow_mut().add(whole, Msg::Row { list: self.list, row: *row, top: 0 });
-            y += height;
+            y += 1;
         }
         if shown.len() < self.rows.len() && y < texts.bottom() {
             self.draw_others(

@@ -422,7 +422,9 @@ fn bar(eighths: u64, level: u16) -> char {
 }
 
 pub(super) fn draw_live(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lanes: &Lanes<'_>) {
-    let heard = ui.app.finding_facts(ui.now).and_then(|facts| facts.heard);
+    // Without reports, the wake-ups have a row of their own below.
+    let heard =
+        ui.app.finding_facts(ui.now).and_then(|facts| facts.heard).filter(|_| ui.app.has_reported_steps());
     let heard = heard.map_or_else(String::new, |heard| format!(" · wake-ups {}", rate(heard.per_second)));
     let title = [
         ui.piece("Live", Role::Title),

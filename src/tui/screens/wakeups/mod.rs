@@ -5,6 +5,7 @@ mod heard;
 mod jobs;
 mod lanes;
 mod lesson;
+mod listeners;
 mod type_waits;
 mod waits;
 

@@ -1,7 +1,7 @@
 //! How many lines each section of the page gets.
 //!
-//! Each list gets a few rows, and then the one with the focus gets the rest of its own. Spare lines go to the workers' graphs, and
-//! then to the details. In a high window, the details always have a few.
+//! Each list gets a few rows, and then the one with the focus gets the rest of its own. Spare lines go to the details.
+//! In a high window, the details always have a few.
 
 /// The line of a list's column heads.
 pub(super) const HEADS: u16 = 1;
@@ -10,9 +10,8 @@ const BORDERS: u16 = 4;
 const FEW_ROWS: u16 = 3;
 const FEW_DETAILS: u16 = 6;
 const DETAILS_FROM: u16 = 27;
-/// The places of two of the sections.
+/// The place of its section.
 const WORKERS: usize = 0;
-const SESSIONS: usize = 2;
 
 #[derive(Clone, Copy)]
 pub(super) struct Wants {
@@ -25,7 +24,6 @@ pub(super) struct Wants {
 pub(super) struct Share {
     pub list: u16,
     pub footnotes: u16,
-    pub lines_per_row: u16,
 }
 
 pub(super) struct Budget {
@@ -35,8 +33,8 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    pub(super) fn of(height: u16, wants: [Wants; 3], has_graphs: bool) -> Self {
-        let nothing = Share { list: 0, footnotes: 0, lines_per_row: 1 };
+    pub(super) fn of(height: u16, wants: [Wants; 3]) -> Self {
+        let nothing = Share { list: 0, footnotes: 0 };
         let mut budget = Self { shares: [nothing; 3], left: height.saturating_sub(BORDERS) };
         let few = HEADS + FEW_ROWS;
         budget.grow(wants, |it| if it.has_focus { few } else { 1 });
@@ -51,15 +49,6 @@ impl Budget {
         budget.grow(wants, |it| if it.has_focus { u16::MAX } else { 0 });
         let missing = wants[WORKERS].list - budget.shares[WORKERS].list;
         budget.shares[WORKERS].list += budget.take(missing);
-
-        let workers = wants[WORKERS].list.saturating_sub(HEADS);
-        if has_graphs && workers > 0 {
-            // So a session that comes or goes doesn't change the graphs.
-            budget.take(few.saturating_sub(budget.shares[SESSIONS].list));
-            let more = (budget.left / workers).min(height / 7);
-            budget.shares[WORKERS].lines_per_row += more;
-            budget.shares[WORKERS].list += budget.take(more * workers);
-        }
         budget.grow(wants, |_| u16::MAX);
         budget
     }

@@ -60,11 +60,8 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<Lease>> {
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Place, empty: (String, Role)) {
     let columns = columns(ui, place.texts.width);
     let grid = Grid { list: List::Leases, columns: &columns, rows: ui.app.leases(), empty };
-    let graphs = Graphs {
-        area: place.graphs,
-        lines_per_row: 1,
-        draw: &|buf, line, lease| draw_bar(ui, buf, line, place.axis, lease),
-    };
+    let graphs =
+        Graphs { area: place.graphs, draw: &|buf, line, lease| draw_bar(ui, buf, line, place.axis, lease) };
     let mark = |lease: &Lease| ui.app.lease_mark(lease);
     let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };
     grid.draw(ui, buf, place.texts, look, |lease, w| row(ui, lease, w));

@@ -44,14 +44,13 @@ struct Place {
     texts: Rect,
     graphs: Rect,
     axis: Axis,
-    lines_per_row: u16,
 }
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let room = area.width.saturating_sub(FRAME);
     let graph_cells = graph_cells(ui, room);
     let sections = [workers::section(ui), leases::section(ui, room), sessions::section(ui)];
-    let budget = Budget::of(area.height, sections.each_ref().map(|it| it.wants(ui, room)), graph_cells > 0);
+    let budget = Budget::of(area.height, sections.each_ref().map(|it| it.wants(ui, room)));
     let frame = Rect { height: budget.frame_height().min(area.height), ..area };
     let inner = paint::draw_padded_panel(ui, buf, frame, &[], Role::Border);
     let graphs = Rect { x: inner.right() - graph_cells, width: graph_cells, ..inner };
@@ -73,8 +72,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         }
         section.draw_title(ui, buf, heading, share);
         let list = |part: Rect| Rect { y: y + 1, height: share.list, ..part };
-        let place =
-            Place { texts: list(texts), graphs: list(graphs), axis, lines_per_row: share.lines_per_row };
+        let place = Place { texts: list(texts), graphs: list(graphs), axis };
         match section.screen {
             Screen::Workers => workers::draw(ui, buf, place, section.empty),
             Screen::Leases => leases::draw(ui, buf, place, section.empty),

@@ -53,7 +53,6 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Place, empty: (String, R
     let grid = Grid { list: List::Workers, columns: &columns, rows: ui.app.workers(), empty };
     let graphs = Graphs {
         area: place.graphs,
-        lines_per_row: place.lines_per_row,
         draw: &|buf, area, line: &WorkerLine| {
             let bars = row_graphs::of_holder(ui, place.axis, Subject::One(&line.name));
             row_graphs::draw(ui, buf, area, place.axis, &bars);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::{Color, Modifier, Style};
+use ratatui::style::{Modifier, Style};
 
 use super::axis::Axis;
 use super::texts::rare_jobs;
@@ -35,7 +35,15 @@ fn per_second(top: f64) -> String {
     format!("{}/s", count(top as u64))
 }
 
-pub(super) fn knows_claim_success(ui: Ui<'_>) -> bool {
+fn round_time(top_s: f64) -> String {
+    if top_s > 60.0 && top_s % 60.0 == 0.0 {
+        format!("{}m", count(top_s as u64 / 60))
+    } else {
+        whole_seconds(top_s)
+    }
+}
+
+fn knows_claim_success(ui: Ui<'_>) -> bool {
     let Some(sample) = ui.app.sample() else { return false };
     sample.vitals.claim_success.value().or(sample.clients.claim_success.value()).is_some()
 }
@@ -58,7 +66,7 @@ pub(super) fn draw(
         Tile::Oldest => Graph {
             curve: Curve::OldestReady,
             least_top: ui.app.finding_facts(ui.now).map_or(1.0, |facts| facts.thresholds().oldest_ready_s),
-            label: whole_seconds,
+            label: round_time,
             mark: |it| it.oldest,
         },
         Tile::Leases => {
@@ -90,26 +98,41 @@ pub(super) fn draw(
         _ => Vec::new(),
     };
     let values: Vec<Option<f64>> = columns.iter().map(|column| column.value).collect();
-    let top = scale(&values).max(graph.least_top);
-    let is_stale = ui.app.is_stale(ui.now);
+    // Round seconds would be odd minutes.
+    let unit = if tile == Tile::Oldest && scale(&values) > 60.0 { 60.0 } else { 1.0 };
+    let top = (scale(&Vec::from_iter(values.iter().map(|value| Some((*value)? / unit)))) * unit)
+        .max(graph.least_top);
     let mut bars = Vec::new();
     for ((at, column), is_rebuilt) in (0..).zip(&columns).zip(is_rebuilt) {
         *is_rebuilt |= column.is_rebuilt;
-        let marks = ui.app.queue().zip(axis.end_of(at)).map(|(queue, end)| queue.mark_history.at(end));
-        let style = match marks.and_then(graph.mark) {
-            Some(level) if level > Level::Ok && !is_stale => ui.style(Badge::of_mark(level).role),
-            _ if was_sick.get(usize::from(at)) == Some(&true) && !is_stale => match column.is_rebuilt {
-                true => dim(ui, Role::Warn),
-                false => ui.style(Role::Warn),
-            },
-            _ if column.value == Some(0.0) => ui.style(Role::Border),
-            _ => dim(ui, Role::Spark),
-        };
+        let style =
+            match alert_style(ui, axis, at, graph.mark, was_sick.get(usize::from(at)) == Some(&true)) {
+                Some(style) => style,
+                None if column.value == Some(0.0) => ui.style(Role::Border),
+                None => dim(ui, Role::Spark),
+            };
         bars.push(column.value.map(|value| Bar { share: value / top, failed: 0.0, style }));
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
-    shade(ui, buf, area);
     values.iter().any(Option::is_some).then(|| (graph.label)(top))
+}
+
+/// The colour of a column in which a figure had an alert. Before pgwake judged it, that's a warning if the rows show it sick.
+pub(super) fn alert_style(
+    ui: Ui<'_>,
+    axis: Axis,
+    column: u16,
+    mark: fn(FigureMarks) -> Option<Level>,
+    was_sick: bool,
+) -> Option<Style> {
+    let queue = ui.app.queue().filter(|_| !ui.app.is_stale(ui.now))?;
+    let end = axis.end_of(column);
+    let level = match end.and_then(|end| mark(queue.mark_history.at(end))) {
+        Some(level) if level > Level::Ok => level,
+        _ if was_sick && end.is_none_or(|end| end < OPENING) => Level::Warn,
+        _ => return None,
+    };
+    Some(ui.style(Badge::of_mark(level).role))
 }
 
 /// For each column, what workers have reported of the time before the first sample.
@@ -171,31 +194,7 @@ fn draw_done(
         }));
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
-    shade(ui, buf, area);
     (totals.iter().any(Option::is_some) && !are_rare).then(|| per_second(top))
-}
-
-/// Makes a tall graph dim at its foot and bright at its top. Failures and the line of zero keep their colours.
-pub(super) fn shade(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    const AT_FOOT: f64 = 0.65;
-    let area = area.intersection(buf.area);
-    let kept = [Role::Failed, Role::Border].map(|role| ui.style(role).fg);
-    // The top line keeps its colour.
-    for (line, y) in (area.top() + 1..area.bottom()).rev().enumerate() {
-        let strength = AT_FOOT + (1.0 - AT_FOOT) * line as f64 / f64::from(area.height - 1);
-        // Neighbours mostly have the same colour, and finding a faded one takes time.
-        let (mut last, mut faded) = (Color::Reset, Color::Reset);
-        for x in area.left()..area.right() {
-            let cell = &mut buf[(x, y)];
-            if kept.contains(&Some(cell.fg)) {
-                continue;
-            }
-            if cell.fg != last {
-                (last, faded) = (cell.fg, ui.theme.faded(cell.fg, strength));
-            }
-            cell.fg = faded;
-        }
-    }
 }
 
 pub(super) fn dim(ui: Ui<'_>, role: Role) -> Style {

@@ -1,52 +1,45 @@
-//! Spare lines go round the graphs, one at a time. The graph of the leading problem gets two in each round.
+//! Spare lines go to the rules between the figures, and then round the graphs. No figure gets more for its problem.
 
-use crate::diagnosis::figures::CLAIM_SUCCESS;
-use crate::tui::Ui;
 use crate::tui::state::Tile;
 
-/// The graphs whose shape says something. Claims gets one more line, to say what it counts.
+/// The graphs whose shape says something.
 const GROWING: [Tile; 4] = [Tile::Done, Tile::Queue, Tile::Oldest, Tile::Leases];
+const TALLEST: u16 = 5;
+/// Claims gets a second line once the others have this many.
+const BESIDE_CLAIMS: u16 = 3;
+const RULES: u16 = Tile::ALL.len() as u16 - 1;
 
 #[derive(Clone, Copy)]
 pub(in crate::tui) struct Heights {
     lines: [u16; Tile::ALL.len()],
+    pub(super) has_rules: bool,
 }
 
 impl Heights {
-    pub(in crate::tui) fn new(lead: Option<Tile>, spare: u16) -> Self {
-        let mut round = Vec::from_iter(lead);
-        round.extend(GROWING.into_iter().filter(|tile| Some(*tile) != lead));
-        round.extend(lead);
-        let caption = (lead != Some(Tile::Claims)).then_some(&Tile::Claims);
-        let mut lines = [1; Tile::ALL.len()];
-        for tile in round.iter().chain(caption).chain(round.iter().cycle()).take(spare.into()) {
-            lines[*tile as usize] += 1;
+    pub(in crate::tui) fn new(spare: u16) -> Self {
+        let has_rules = spare >= RULES;
+        let mut turns = Vec::new();
+        for height in 2..=TALLEST {
+            turns.extend(GROWING);
+            if height == BESIDE_CLAIMS {
+                turns.push(Tile::Claims);
+            }
         }
-        Self { lines }
-    }
-
-    /// For a low window, in which one tall graph says more than several of two lines. Done keeps a third to compare with.
-    pub(in crate::tui) fn for_lead(lead: Option<Tile>, spare: u16) -> Self {
         let mut lines = [1; Tile::ALL.len()];
-        lines[Tile::Done as usize] += spare / 3;
-        lines[lead.unwrap_or(Tile::Done) as usize] += spare - spare / 3;
-        Self { lines }
+        for tile in turns.into_iter().take(usize::from(if has_rules { spare - RULES } else { spare })) {
+            lines[tile as usize] += 1;
+        }
+        Self { lines, has_rules }
     }
 
     pub(super) fn of(self, tile: Tile) -> u16 {
         self.lines[tile as usize]
     }
-}
 
-/// The graph that shows the worst problem. `None` without a problem.
-pub(in crate::tui) fn leading_tile(ui: Ui<'_>) -> Option<Tile> {
-    let rows = ui.app.problem_rows(ui.now);
-    Some(match rows.first().filter(|worst| !worst.is_quiet())?.finding {
-        finding if finding.is_about_leases() => Tile::Leases,
-        finding if finding.is_about_waiting_jobs() => Tile::Queue,
-        finding if finding.rates(CLAIM_SUCCESS) => Tile::Claims,
-        _ => Tile::Done,
-    })
+    /// With the frame.
+    pub(in crate::tui) fn total(self) -> u16 {
+        self.lines.iter().sum::<u16>() + if self.has_rules { RULES } else { 0 } + 2
+    }
 }
 
 #[cfg(test)]
@@ -54,12 +47,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spare_lines_go_round_and_the_leading_graph_gets_two_in_each_round() {
-        let heights = |lead, spare| Tile::ALL.map(|tile| Heights::new(lead, spare).of(tile));
-        assert_eq!(heights(None, 0), [1, 1, 1, 1, 1, 1]);
-        assert_eq!(heights(None, 6), [3, 2, 2, 2, 2, 1]);
-        assert_eq!(heights(None, 13), [4, 4, 4, 4, 2, 1]);
-        assert_eq!(heights(Some(Tile::Leases), 1), [1, 1, 1, 2, 1, 1]);
-        assert_eq!(heights(Some(Tile::Queue), 11), [3, 5, 3, 3, 2, 1]);
+    fn the_rules_come_first_if_all_fit_and_no_graph_gets_over_five_lines() {
+        let heights = |spare| (Heights::new(spare).has_rules, Heights::new(spare).lines);
+        assert_eq!(heights(0), (false, [1, 1, 1, 1, 1, 1]));
+        assert_eq!(heights(4), (false, [2, 2, 2, 2, 1, 1]));
+        assert_eq!(heights(5), (true, [1, 1, 1, 1, 1, 1]));
+        assert_eq!(heights(14), (true, [3, 3, 3, 3, 2, 1]));
+        assert_eq!(heights(99), (true, [5, 5, 5, 5, 2, 1]));
     }
 }

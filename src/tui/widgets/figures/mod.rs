@@ -3,6 +3,7 @@
 mod axis;
 mod graphs;
 mod heights;
+pub(in crate::tui) mod listener_graphs;
 mod lock_band;
 mod marks;
 pub(in crate::tui) mod row_graphs;
@@ -18,7 +19,7 @@ use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen, Tile};
 use crate::tui::{Role, Ui, paint};
 pub(in crate::tui) use axis::Axis;
-pub(in crate::tui) use heights::{Heights, leading_tile};
+pub(in crate::tui) use heights::Heights;
 pub(in crate::tui) use marks::draw as draw_marks;
 use texts::Texts;
 pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
@@ -42,8 +43,7 @@ pub(in crate::tui) struct Picture {
 
 /// Draws the panel. The lines below the figures stay free. `None` if it doesn't fit.
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: Heights) -> Option<Picture> {
-    let of_figures: u16 = Tile::ALL.into_iter().map(|tile| heights.of(tile)).sum();
-    let lines_below = area.height.checked_sub(of_figures + 2)?;
+    let lines_below = area.height.checked_sub(heights.total())?;
     let border = if ui.app.selected_tile().is_some() { Role::Focus } else { Role::Border };
     let title = ui
         .app
@@ -59,6 +59,10 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
 
     let mut y = inner.y;
     for (row, tile) in Tile::ALL.into_iter().enumerate() {
+        if heights.has_rules && row > 0 {
+            paint::draw_rule(buf, Rect { y, height: 1, ..area }, ui.style(border));
+            y += 1;
+        }
         let height = heights.of(tile);
         let line = Rect { y, height: 1, ..text };
         draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
@@ -72,9 +76,15 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
                 (tile == Tile::Done).then_some(" locked "),
             );
         }
-        if let Some(top) = top.filter(|_| height > 1) {
-            let caption = caption(ui, tile, &top, line.width);
-            paint::draw_text(buf, line.x, y + 1, line.width, &caption, ui.style(Role::Dim));
+        match top {
+            Some(top) if heights.has_rules => {
+                draw_scale(ui, buf, Rect { y: y - 1, height: 1, ..plot }, &top)
+            }
+            Some(top) if height > 1 => {
+                let range = pad_left(&format!("0 – {top}"), usize::from(NAME + FIGURE));
+                paint::draw_text(buf, line.x, y + 1, line.width, &range, ui.style(Role::Dim));
+            }
+            _ => {}
         }
         if ui.app.shows(Screen::Overview) {
             ui.zones
@@ -93,15 +103,13 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
     Some(Picture { texts: below(text), graphs: below(plot), axis })
 }
 
-/// The line below a figure: the range of its graph, or what the share of the claims counts.
-fn caption(ui: Ui<'_>, tile: Tile, top: &str, cells: u16) -> String {
-    const OF_CLAIMS: &str = "while jobs were waiting";
-    if tile == Tile::Claims && graphs::knows_claim_success(ui) {
-        let below_note = usize::from(NAME + FIGURE + GAP) + width(OF_CLAIMS);
-        let end = if below_note <= cells.into() { below_note } else { usize::from(NAME + FIGURE) };
-        return pad_left(OF_CLAIMS, end);
+/// Writes the top of a graph's scale into the rule above it.
+fn draw_scale(ui: Ui<'_>, buf: &mut Buffer, rule: Rect, top: &str) {
+    if width(top) < rule.width.into() {
+        let label = Rect { x: rule.x - 1, width: width(top) as u16 + 2, ..rule };
+        paint::clear(buf, label);
+        paint::draw_text(buf, rule.x, rule.y, rule.width, top, ui.style(Role::Dim));
     }
-    pad_left(&format!("0 – {top}"), usize::from(NAME + FIGURE))
 }
 
 fn draw_texts(ui: Ui<'_>, buf: &mut Buffer, line: Rect, name: &str, texts: &Texts) {

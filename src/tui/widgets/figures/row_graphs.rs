@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::axis::Axis;
-use super::graphs::{dim, shade};
+use super::graphs::{alert_style, dim};
 use super::lock_band;
 use crate::model::{Rebuilt, Stretch, TypeStretch};
 use crate::tui::state::{Columns, HeldThen, Load, QueueState, Track, Tracks};
@@ -35,11 +35,10 @@ type Loads = Vec<Option<Load>>;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, bars: &[Option<Bar>]) {
     draw_bars(buf, area, bars, ui.style(Role::Failed));
-    shade(ui, buf, area);
     lock_band::draw(ui, buf, area, axis, None);
 }
 
-/// The jobs that it held, in the warning's colour while one was stuck.
+/// The jobs that it held, in the alert's colour while one was stuck.
 pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
     let Some(queue) = ui.app.queue() else { return Vec::new() };
     let loads = watched(&queue.row_history.holders, axis.columns(), subject);
@@ -48,15 +47,17 @@ pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) ->
     let least_top = if held.iter().any(|then| then.is_stuck) { 1.0 } else { FEW_HELD };
     let top = jobs.iter().flatten().copied().fold(least_top, f32::max);
     let mut bars = Vec::new();
-    for ((load, then), jobs) in loads.into_iter().zip(held).zip(jobs) {
-        let style = match load {
-            Some(load) if load.bad >= 0.5 || then.is_stuck => ui.style(Role::Warn),
-            None if then.is_stuck => dim(ui, Role::Warn),
-            _ => style_of(ui, jobs.unwrap_or(0.0), Role::Spark),
-        };
+    for (at, ((load, then), jobs)) in (0..).zip(loads.into_iter().zip(held).zip(jobs)) {
+        let was_stuck = then.is_stuck || load.is_some_and(|load| load.bad >= 0.5);
+        let style = stuck_style(ui, axis, at, was_stuck)
+            .unwrap_or_else(|| style_of(ui, jobs.unwrap_or(0.0), Role::Spark));
         bars.push(jobs.map(|jobs| Bar { share: f64::from(jobs / top), failed: 0.0, style }));
     }
     bars
+}
+
+fn stuck_style(ui: Ui<'_>, axis: Axis, column: u16, was_stuck: bool) -> Option<Style> {
+    if was_stuck { alert_style(ui, axis, column, |marks| marks.leases, true) } else { None }
 }
 
 /// For a time that wasn't watched, it's the leases that have lasted since.
@@ -85,7 +86,16 @@ pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> V
         let style = style_of(ui, share, if has_successes { Role::Done } else { Role::Spark });
         Bar { share: share.into(), failed: is_failing.into(), style }
     };
-    loads.into_iter().map(|load| load.map(bar)).collect()
+    let mut bars = Vec::from_iter(loads.into_iter().map(|load| load.map(bar)));
+    if !has_successes && matches!(subject, Subject::One(name) if ui.app.type_mark(name).is_some()) {
+        let held = queue.row_history.leases.read(axis.columns(), |span| subject.has(&span.job_type));
+        for (at, (bar, then)) in (0..).zip(bars.iter_mut().zip(held)) {
+            if let Some((bar, style)) = bar.as_mut().zip(stuck_style(ui, axis, at, then.is_stuck)) {
+                bar.style = style;
+            }
+        }
+    }
+    bars
 }
 
 /// A zero is a faint line.

@@ -7,7 +7,7 @@ use crate::text::{ago, count, percent, rate, width};
 use crate::tui::paint::Badge;
 use crate::tui::state::{FigureMarks, Tile};
 use crate::tui::widgets::reading::{
-    format_count, format_reading, how_old, is_earlier, whole_seconds, with_quality,
+    format_count, format_reading, how_old, is_earlier, whole_seconds, why_old, with_quality,
 };
 use crate::tui::{Role, Ui};
 
@@ -55,9 +55,8 @@ impl Texts {
     /// If the last read has failed, the age of the figure takes the place of the note. One that rests has it if there's room.
     fn dated<T>(mut self, ui: Ui<'_>, reading: &Reading<T>) -> Self {
         if let Some(why) = reading.trouble() {
-            let old = how_old(ui, reading);
             self.figure.role = Role::Dim;
-            self.note = Text::new([format!("{old}, {why}"), old], Role::Unknown);
+            self.note = Text::new([why_old(ui, reading, why), how_old(ui, reading)], Role::Unknown);
         } else if self.note.wordings.is_empty() && is_earlier(ui, reading) {
             self.note = Text::new([how_old(ui, reading)], Role::Dim);
         }
@@ -250,7 +249,7 @@ pub(super) fn rare_jobs(ui: Ui<'_>) -> Option<RareJobs> {
     RareJobs::of(ui.app.sample()?)
 }
 
-/// The jobs that succeed, and the attempts that fail.
+/// The jobs that succeed, the attempts that fail, and the jobs that arrive.
 fn done(ui: Ui<'_>) -> Texts {
     let Some((queue, (sample, arrived))) = ui.app.queue().and_then(|it| Some((it, it.sample.as_ref()?)))
     else {
@@ -273,6 +272,19 @@ fn done(ui: Ui<'_>) -> Texts {
     };
     if let Some(failed) = queue.series.rate(Curve::Failed, now).filter(|failed| *failed > 0.0) {
         texts.note = Text::new([format!("{} fail", shown(&sample.flow.failed, failed))], Role::Failed);
+    }
+    let arrivals = &sample.flow.arrived;
+    if let Some(arrived) = queue.series.rate(Curve::Arrived, now)
+        && arrivals.is_current()
+        && (arrived > 0.0 || !arrivals.is_bound())
+    {
+        let arrived = format!("{} in", shown(arrivals, arrived));
+        match texts.note.wordings.first() {
+            Some(failed) if texts.note.role == Role::Failed => {
+                texts.note.wordings.insert(0, format!("{failed} · {arrived}"))
+            }
+            _ => texts.note = Text::new([arrived], Role::Dim),
+        }
     }
     if sample.flow.done.value().is_some() && sample.flow.done.trouble().is_some() {
         return texts.dated(ui, &sample.flow.done);
