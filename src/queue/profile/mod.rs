@@ -49,9 +49,9 @@ use crate::model::{Fencing, JobState};
 use crate::text::{clean, quote_literal, sql_name, time_text};
 
 pub(in crate::queue) use absent::no_time;
-#[doc(hidden)]
 pub(crate) use action::Stop;
 pub(in crate::queue) use action::UndoSql;
+#[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
 pub(in crate::queue) use assumed::Unknown;
 pub(in crate::queue) use attempt_limit::AttemptLimit;
