@@ -2,7 +2,7 @@ name: Release
 on:
   push:
     tags: ["v*"]
-  # By hand, it builds and tries the packages, and publishes nothing.
+  # By hand, it runs the tests, and builds and tries the packages. It publishes nothing.
   workflow_dispatch:
 permissions:
   contents: read
@@ -74,12 +74,16 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/download-artifact@v7
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+      - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
         with:
           path: target/package
-      - name: Attach the files and their checksums to a draft
+      - name: Attach the files and their checksums to a draft, and publish it, which may make it immutable
         run: |
+          if [ "$(gh release view "$GITHUB_REF_NAME" --json isImmutable --jq .isImmutable)" = true ]; then
+            echo "::notice::The release is immutable, so only its files go to the registries."
+            exit 0
+          fi
           mkdir files
           # Each machine has made the package pgwake for npm, so one of them is enough. Without any package, this step fails.
           find target/package -type f -exec cp {} files \;
@@ -92,8 +96,7 @@ jobs:
           packaging/npm/name-systems files
           (cd files && sha256sum -- pgwake* >SHA256SUMS)
           gh release upload "$GITHUB_REF_NAME" --clobber files/*
-      - name: Publish the release, which may make it immutable
-        run: gh release edit "$GITHUB_REF_NAME" --draft=false
+          gh release edit "$GITHUB_REF_NAME" --draft=false
 
   publish:
     if: ${{ !cancelled() && needs.release.result == 'success' }}
@@ -110,15 +113,15 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
       - if: matrix.registry == 'wheels'
         run: gh release download "$GITHUB_REF_NAME" --pattern '*.whl' --dir dist
       - if: matrix.registry == 'wheels'
-        uses: pypa/gh-action-pypi-publish@release/v1
+        uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
         with:
           skip-existing: true
       - if: matrix.registry == 'npm'
-        uses: actions/setup-node@v6
+        uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
           # Its npm can publish as a trusted publisher, without a token.
           node-version: 24
