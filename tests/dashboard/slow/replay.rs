@@ -263,9 +263,9 @@ fn the_tour_fixes_an_incident_without_a_server() {
     screen.press(" \x1b[H");
     screen.wait("the first sentence", |t| t.contains("paused") && t.contains("The queue is healthy."));
     step_to(&mut screen, "The alarm names", "ready rows are locked");
-    step_to(&mut screen, "K ends it.", "Type 13181 to confirm");
+    step_to(&mut screen, "K ends it.", "Type 10096 to confirm");
     screen.press("\x1b");
-    screen.wait("the popup closes", |t| t.contains("K ends it.") && !t.contains("Type 13181 to confirm"));
+    screen.wait("the popup closes", |t| t.contains("K ends it.") && !t.contains("Type 10096 to confirm"));
     step_to(&mut screen, "Fixed. q quits.", "healthy");
     screen.press(" +++");
     screen.wait_for(" ended ");

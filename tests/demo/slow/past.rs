@@ -2,9 +2,10 @@
 
 use crate::program::Screen;
 
-/// The heights of the bars in the line above this label, in eighths.
+/// The heights of the bars in the last line of the graph above this label, in eighths.
 fn bars(screen: &str, label: &str) -> Vec<usize> {
-    let line = screen.lines().take_while(|line| !line.contains(label)).last().unwrap_or_default();
+    let above = screen.lines().take_while(|line| !line.contains(label));
+    let line = above.filter(|line| line.starts_with('│')).last().unwrap_or_default();
     line.chars().filter_map(|cell| Some("▁▂▃▄▅▆▇█".chars().position(|bar| bar == cell)? + 1)).collect()
 }
 

@@ -389,7 +389,7 @@ async fn a_que_locker_is_alive_as_long_as_its_session() {
         format!("insert into que_lockers values ({pid}, 1, '{{}}', 7, 'app-1', '{{default}}', true)")
     };
     let scene = scene("que", &format!("delete from que_jobs where id > 5; {}", register("1"))).await;
-    scene.assert_verdict("no-worker", &["none is registered"]);
+    scene.assert_verdict("no-worker", &["no worker is registered"]);
     sql(&scene.client, &register("pg_backend_pid()")).await;
     assert!(!findings(&scene.status()).contains(&"no-worker"));
 }

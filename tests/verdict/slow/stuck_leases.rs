@@ -20,8 +20,12 @@ async fn without_a_past_a_job_is_long_after_an_hour_or_sooner_if_others_end() {
     let held = "delete from pgmq.q_orders where msg_id <> 10;
                 update pgmq.q_orders set last_read_at = now() - interval '2 hours'";
     let scene = Scene::new(fixture("pgmq"), held).await;
-    let job =
-        expect(&scene, "10", "job-runs-long", "limit 1h00m without a usual time; its worker may be alive");
+    let job = expect(
+        &scene,
+        "10",
+        "job-runs-long",
+        "limit 1h00m without a usual time; nothing shows whether its worker lives",
+    );
     assert!(!job.to_string().contains("job release"), "{job:#}");
     sql(&scene.client, "update pgmq.q_orders set last_read_at = now() - interval '20 minutes'").await;
     expect(&scene, "10", "running", "locked by a reader for 2");

@@ -38,7 +38,10 @@ async fn a_named_queue_whose_types_all_wait_is_named_with_all_its_jobs() {
         )
         .await;
     let ran = table.run(Whole, &["check"]);
-    assert!(ran.code == 2 && ran.out.contains("the queue payments stands · 300 jobs wait"), "{ran:?}");
+    assert!(
+        ran.code == 2 && ran.out.contains("the queue payments stands still · 300 jobs wait"),
+        "{ran:?}"
+    );
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ struct Library {
     is_stated: bool,
 }
 
-const LIBRARIES: [Library; 8] = [
+const LIBRARIES: [Library; 9] = [
     Library {
         name: "pg-boss",
         sql: "create table pgboss.schedule (name text, key text not null default '', cron text, timezone text, last_job_id uuid,
@@ -53,6 +53,16 @@ const LIBRARIES: [Library; 8] = [
               update solid_queue_jobs set finished_at = {last}, created_at = {last}, scheduled_at = {last};
               insert into solid_queue_recurring_tasks values ('report', '0 * * * * Asia/Tokyo', 'report', null, '2020-01-01');
               insert into solid_queue_recurring_executions select id, 'report', {last} from solid_queue_jobs",
+        is_stated: true,
+    },
+    Library {
+        name: "hangfire",
+        sql: "insert into hangfire.set (key, value, score)
+              values ('recurring-jobs', 'report', extract(epoch from {last} + interval '1 h'));
+              insert into hangfire.hash (key, field, value)
+              values ('recurring-job:report', 'Cron', '0 * * * *'),
+                ('recurring-job:report', 'LastExecution', (extract(epoch from {last}) * 1000)::bigint::text),
+                ('recurring-job:report', 'NextExecution', (extract(epoch from {last} + interval '1 h') * 1000)::bigint::text)",
         is_stated: true,
     },
     Library {

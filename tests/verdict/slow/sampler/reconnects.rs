@@ -84,7 +84,10 @@ async fn each_outage_of_a_real_worker_is_one_event_with_its_reason() {
     // The pane beside the list repeats the selected event.
     let is_listed =
         |line: &&str| line.split("││").next().is_some_and(|it| it.contains("reconnected after"));
-    assert_eq!(watch.screen('7').lines().filter(is_listed).count(), events(&watch.json()).len());
+    let screen = watch.screen('7');
+    let listed = Vec::from_iter(screen.lines().filter(is_listed));
+    let times = format!("{} times", events(&watch.json()).len());
+    assert!(listed.len() == 1 && listed[0].contains(&times), "{screen}");
     let later = Watch::start(db.conninfo()).await;
     assert_eq!(cuts(&later.json()).len(), 3, "{}", later.json());
     assert!(later.text().matches("reconnected after").count() >= 3, "{}", later.text());
