@@ -30,6 +30,11 @@ pub(in crate::diagnosis) fn with_cause(cause: &Cause, mut judged: Judged) -> Jud
     // A key keeps away from the jobs of other named queues. A type's name has its queue already.
     if let Some(set) = judged.set.as_mut().filter(|set| set.job_type.is_none()) {
         set.named_queue.clone_from(&cause.served_as);
+        // If the queue of the latest jobs wasn't read, only their age tells them from those of other queues.
+        let waits = &cause.record.waits;
+        if cause.served_as.is_none() && waits.iter().any(|wait| wait.queue.is_some()) {
+            set.older_than_s = set.older_than_s.or(Some(waits[0].limit_s));
+        }
     }
     let mut evidence = sentence(cause);
     evidence.push(judged.detail);

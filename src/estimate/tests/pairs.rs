@@ -275,6 +275,12 @@ fn is_excused(assessment: &Assessment, name: &str) -> bool {
     queues.any(|(record, ruling)| record.named_queue.as_deref() == Some(name) && ruling.excuse.is_some())
 }
 
+/// On this day, a watcher opens late and can't tell the queue of the latest jobs, when another queue gets a job.
+#[test]
+fn a_key_leaves_young_jobs_alone_if_the_queue_of_the_late_ones_is_unknown() {
+    assert_eq!(Pair::draw(612).play(), Ok(()));
+}
+
 #[test]
 fn a_bystander_neither_hides_a_fault_nor_pages_and_nothing_is_silent_without_a_reason() {
     let mut wrong = Vec::new();
