@@ -85,9 +85,8 @@ async fn each_outage_of_a_real_worker_is_one_event_with_its_reason() {
     let is_listed =
         |line: &&str| line.split("││").next().is_some_and(|it| it.contains("reconnected after"));
     let screen = watch.screen('7');
-    let listed = Vec::from_iter(screen.lines().filter(is_listed));
-    let times = format!("{} times", events(&watch.json()).len());
-    assert!(listed.len() == 1 && listed[0].contains(&times), "{screen}");
+    let times = format!("({} times)", events(&watch.json()).len());
+    assert!(screen.lines().filter(is_listed).count() == 1 && screen.contains(&times), "{screen}");
     let later = Watch::start(db.conninfo()).await;
     assert_eq!(cuts(&later.json()).len(), 3, "{}", later.json());
     assert!(later.text().matches("reconnected after").count() >= 3, "{}", later.text());
