@@ -54,7 +54,7 @@ async fn stop_with_backlog(shift: &mut Shift, jobs: usize) -> Vec<String> {
         headline.title.contains("no job starts") || headline.title.contains("no worker")
     };
     let headline = shift.steady_fault("the workers are gone", is_about_workers).await;
-    if !["w drain", "start the workers"].contains(&headline.keys.as_str()) {
+    if !["w drain", "start the workers", "restart the workers"].contains(&headline.keys.as_str()) {
         look_where_the_key_leads(shift, &headline).await;
     }
     names

@@ -90,7 +90,7 @@ impl Watcher {
         let inflow = world.inflow();
         followed.activity.became_due = Reading::exact(inflow.all, at(world.now));
         followed.inflow = Some(inflow);
-        followed.ways.limits = self.limits.clone().into();
+        followed.ways.limits = self.limits.clone();
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
         followed.ways.arrivals_lag = world.setting.counts_inserts;

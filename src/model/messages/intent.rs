@@ -5,6 +5,10 @@ use serde::{Deserialize, Serialize};
 use crate::model::{Fault, JobQuery, Lesson, Operation, Place, Preview, TableIntent, text_enum};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[allow(
+    clippy::large_enum_variant,
+    reason = "one exists for each key press, and programs match on its fields"
+)]
 pub enum Intent {
     Quit,
     /// Find out what an operation would do.
