@@ -7,7 +7,6 @@ use crate::diagnosis::rule::summary::{NextStep, Summary};
 use crate::diagnosis::state::jobs::standstill::{Standstill, about_usual_pause};
 use crate::diagnosis::state::wake_ups::missing_link::about_unheard_wake_ups;
 use crate::diagnosis::state::workers::signs_of_life::{about_refused_claims, has_heartbeat_in};
-use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::model::{JobMatch, JobState};
 use crate::text::age;
 
@@ -62,10 +61,8 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     let has_worker = facts.has_active_worker() || facts.has_worker_session();
     // A release doesn't free the slots of workers that hang. But a restart doesn't help if the server refuses their claims.
     if facts.standstill().is_none_or(|still| about_refused_claims(facts, still).is_none()) {
-        row.step = Some(match facts.about_missing_workers() {
-            Some(_) => NextStep::Do(START_WORKERS.to_owned()),
-            None => NextStep::restart_workers(),
-        });
+        // These words also fit workers that have left, so they needn't change when pgwake learns of that.
+        row.step = Some(NextStep::restart_workers());
     }
     vec![if has_worker { row.without(Remedy::StartWorker) } else { row }]
 }
