@@ -30,11 +30,11 @@ class Tally:
     early_ends: int
 
 
-def by_hand(run: Run) -> list[Statement]:
+def by_hand(run: Run, limit: float = BY_HAND) -> list[Statement]:
     """It goes by the true waits, and looks as often as the watcher."""
     timeline = []
     for said in run.timelines[View.WATCHER]:
-        is_late = run.longest_wait(said.at, said.at) > BY_HAND
+        is_late = run.longest_wait(said.at, said.at) > limit
         timeline.append(replace(said, level="critical" if is_late else "ok", names=(), pending=()))
     return timeline
 

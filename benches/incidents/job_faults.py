@@ -10,6 +10,7 @@ from .libraries import (
     PGQUEUER,
     PGWAKE,
     WITH_KEYS,
+    WITH_STUCK_JOBS,
     Library,
 )
 from .processes import Process
@@ -86,7 +87,7 @@ def hanging_truth(library: Library) -> Truth:
     return Truth(names_of_a_hang(library), symptoms, 10, RUNS_10S, needs_past=True)
 
 
-@fault(hanging_truth, LIBRARIES)
+@fault(hanging_truth, WITH_STUCK_JOBS)
 def one_job_hangs(stage: Stage) -> None:
     """One mail never ends. Its worker lives, and the other jobs get done."""
     stage.warm_up()

@@ -10,7 +10,7 @@ from .scenario import Scenario, is_among
 from .stage import Excuse
 from .statements import Statement, View
 
-#: A fault is named in time if that takes at most this many seconds after it can be told.
+#: "Healthy" may last this many seconds after a fault can be told, and an alarm may come as long after it's due.
 GOAL = 15
 #: The right answer counts once it has stood for this many seconds.
 STANDS = 4
@@ -39,10 +39,6 @@ class Grade(StrEnum):
     #: The scenario didn't take place as written.
     BROKEN = "broken"
 
-    @property
-    def names_cause(self) -> bool:
-        return self in (Grade.RIGHT, Grade.HINT)
-
 
 @dataclass
 class Run:
@@ -53,7 +49,7 @@ class Run:
     fault_at: float | None = None
     culprit: str = ""
     excuses: list[Excuse] = field(default_factory=list)
-    #: Only a healthy day has them.
+    #: Only a healthy day and the common faults have them.
     waits: list[Wait] = field(default_factory=list)
     untrue_figures: list[UntrueFigure] = field(default_factory=list)
     error: str | None = None
@@ -62,6 +58,11 @@ class Run:
     def told_at(self) -> float:
         assert self.fault_at is not None
         return self.fault_at + self.scenario.told_after
+
+    @property
+    def alarm_due_at(self) -> float:
+        """A fault that has been plain for as long as a job may wait is no passing deploy."""
+        return self.told_at + LATE
 
     def is_excused(self, said: Statement, name: str | None) -> bool:
         """Whether the stage itself made this finding true. Without a name, any finding will do."""
@@ -139,11 +140,11 @@ class Run:
             said for said in self.timelines[view] if self.fault_at is not None and said.at >= self.fault_at
         ]
 
-    def named_at(self, view: View) -> float | None:
-        """The start of the first right alarm or hint that stood, and mostly stayed to the end."""
+    def named_at(self, view: View, grades: tuple[Grade, ...] = (Grade.RIGHT,)) -> float | None:
+        """The start of the first right alarm that stood, and mostly stayed to the end. `grades` may add hints."""
         if self.scenario.is_day:
             return None
-        is_named = {said.at: self.grade_statement(view, said).names_cause for said in self.during_fault(view)}
+        is_named = {said.at: self.grade_statement(view, said) in grades for said in self.during_fault(view)}
         # `check` answers only once, so its answer can't stand for longer.
         stands = 0 if view is View.CHECK else STANDS
         for names_cause, stretch in groupby(is_named, is_named.get):
@@ -154,11 +155,11 @@ class Run:
         return None
 
     def delay(self, view: View) -> float | None:
-        """Seconds until the fault was named, from when it could be told, or from the view's arrival."""
+        """Seconds until an alarm named the cause, from when that was due, or from the view's arrival."""
         named_at = self.named_at(view)
         if named_at is None:
             return None
-        return max(0.0, named_at - max(self.told_at, self.timelines[view][0].at))
+        return max(0.0, named_at - max(self.alarm_due_at, self.timelines[view][0].at))
 
     def said_untruth(self, view: View) -> bool:
         return any(self.grade_statement(view, said) is Grade.WRONG for said in self.timelines[view])
@@ -180,8 +181,9 @@ class Run:
         if Grade.WRONG in grades:
             return Grade.WRONG
         if self.named_at(view) is not None:
-            during = [self.grade_statement(view, said) for said in self.during_fault(view)]
-            return Grade.RIGHT if Grade.RIGHT in during else Grade.HINT
+            return Grade.RIGHT
+        if self.named_at(view, (Grade.RIGHT, Grade.HINT)) is not None:
+            return Grade.HINT
         if any(said.is_alarm or said.pending for said in self.during_fault(view)):
             return Grade.VAGUE
         return Grade.SILENT
@@ -201,7 +203,7 @@ class Run:
         return bool(greens) and all(said.saw_no_start for said in greens)
 
     def is_in_time(self, view: View) -> bool:
-        return self.grade(view).names_cause and round(self.delay(view) or 0) <= GOAL
+        return self.grade(view) is Grade.RIGHT and round(self.delay(view) or 0) <= GOAL
 
     @property
     def check_agrees(self) -> bool:

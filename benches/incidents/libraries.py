@@ -23,6 +23,8 @@ class Library:
     dead_after: float | None = None
     #: Seconds until a dead worker's job runs again, where it does.
     rescue_after: float | None = None
+    #: Whether a job that hangs or has lost its worker fails for good before its alarm is due.
+    ends_stuck_jobs: bool = False
     #: Whether a worker can be limited to some queues or types.
     has_queues: bool = True
     #: Whether finished jobs leave their run time in the database.
@@ -151,6 +153,8 @@ PGQUEUER = NAMED["pgqueuer"]
 
 #: Their drivers know every field of a job and of a worker, so the special scenarios run on them.
 IN_DEPTH = (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE, PGQUEUER)
+#: Here a stuck job stays a fault until its alarm is due.
+WITH_STUCK_JOBS = tuple(library for library in LIBRARIES if not library.ends_stuck_jobs)
 #: These can run the jobs of one key one at a time.
 WITH_KEYS = (GRAPHILE, PG_BOSS, PROCRASTINATE)
 #: Libraries that pgwake knows, and that have no driver.

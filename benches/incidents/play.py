@@ -8,7 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from .figures import find_untrue_figures
-from .judge import GOAL, STANDS, Run
+from .judge import GOAL, STANDS, Grade, Run
 from .options import Options
 from .processes import BrokenRun, Processes
 from .scenario import Scenario
@@ -39,7 +39,7 @@ def play(scenario: Scenario, template: Template, pgwake: Path, options: Options)
             # Ending the stage is a fault of its own, so later statements don't count.
             run.timelines = {view: list(timeline) for view, timeline in run.timelines.items()}
             stage.end()
-        if scenario.is_day:
+        if scenario.is_day or scenario.is_common_fault:
             run.waits = stage.read_waits()
         if scenario.library.has_ledger:
             ledger = stage.read_ledger()
@@ -68,8 +68,8 @@ def observe(stage: Stage, run: Run) -> None:
     if run.scenario.is_day:
         return
     if run.scenario.truth:
-        # From here on, a plain OK is a false green.
-        stage.wait(run.told_at + GOAL - time.monotonic())
+        # An alarm that comes at the last moment still gets the time to stand.
+        stage.wait(run.alarm_due_at + GOAL + STANDS - time.monotonic())
     else:
         stage.ensure_workers_keep_up(run.scenario.most_waiting)
     stage.watcher.start_status(View.LATECOMER)
@@ -86,7 +86,7 @@ def wait_for_latecomer(stage: Stage, run: Run) -> None:
     timeline = run.timelines[View.LATECOMER]
     while run.named_at(View.LATECOMER) is None:
         # A right answer that comes at the last moment still gets the time to stand.
-        is_right = run.grade_statement(View.LATECOMER, timeline[-1]).names_cause
+        is_right = run.grade_statement(View.LATECOMER, timeline[-1]) is Grade.RIGHT
         if time.monotonic() > timeline[0].at + GOAL + (STANDS + 1 if is_right else 0):
             return
         stage.wait(0.5)

@@ -3,8 +3,8 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from statistics import median
 
+from .alarm_report import alarm_rows
 from .day_report import day_rows, misses_its_fault
 from .judge import GOAL, Grade, Run
 from .scenario import Scenario
@@ -41,11 +41,11 @@ class Goal:
 
 
 def describe_grades(run: Run) -> str:
-    """A letter for each view, and the watcher's seconds: after the fault can be told, and after it began."""
+    """A letter for each view, and the seconds from the fault to the watcher's right alarm."""
     cell = "`" + "".join(LETTERS[run.grade(view)] for view in View) + "`"
     named_at = run.named_at(View.WATCHER)
     if named_at is not None and run.fault_at is not None and not run.error:
-        cell += f" {run.delay(View.WATCHER):.0f}/{named_at - run.fault_at:.0f}"
+        cell += f" {named_at - run.fault_at:.0f}"
     return cell + (" #" if run.untrue_figures else "")
 
 
@@ -131,7 +131,7 @@ class Scorecard:
             none_of("no false alarm in the healthy day", self.days, has_untrue_finding),
             none_of("no late, misnamed or broken-off page for its fault", self.days, misses_its_fault),
             share_of(
-                f"the watcher names {NAMED_SHARE:.0%} of the faults within {GOAL} s",
+                f"the watcher's alarm names {NAMED_SHARE:.0%} of the faults, at most {GOAL} s after it's due",
                 faults,
                 lambda run: run.is_in_time(View.WATCHER),
                 NAMED_SHARE,
@@ -150,22 +150,13 @@ class Scorecard:
     def meets_goals(self) -> bool:
         return all(goal.is_met for goal in self.goals())
 
-    def describe_seconds(self) -> list[str]:
-        seconds = []
-        for run in self.faults:
-            named_at = run.named_at(View.WATCHER)
-            if named_at is not None and run.fault_at is not None and not run.error:
-                seconds.append(named_at - run.fault_at)
-        if not seconds:
-            return []
-        times = f"{median(seconds):.0f} s in the median, and {max(seconds):.0f} s at most"
-        return [f"From the fault itself, the watcher's {len(seconds)} right alarms or hints took {times}.", ""]
-
     def markdown(self) -> str:
         goals = [["goal", "result", ""]]
         for goal in self.goals():
             goals.append([goal.text, goal.result, "met" if goal.is_met else "missed"])
-        lines = [*table(goals), *self.describe_seconds()]
+        lines = table(goals)
+        if common := [run for run in self.faults if run.scenario.is_common_fault and not run.error]:
+            lines += table(alarm_rows(common))
         lines += table(grade_rows("faults", self.faults))
         lines += table(grade_rows("healthy workloads", self.healthy))
         if self.days:
@@ -174,7 +165,7 @@ class Scorecard:
         lines += [
             f"A cell has a letter for each of {', '.join(View)}:",
             f"{letters}.",
-            "Then come the watcher's seconds after the fault can be told, and after it began. # is an untrue figure.",
+            "Then come the seconds from the fault to the watcher's right alarm. # is an untrue figure.",
             "",
         ]
         short_runs = [*self.healthy, *self.faults]

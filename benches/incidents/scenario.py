@@ -53,6 +53,10 @@ class Scenario:
         return f"{name}+{self.variant.name}" if self.variant.name else name
 
     @property
+    def is_common_fault(self) -> bool:
+        return self.is_for_all and self.truth is not None
+
+    @property
     def told_after(self) -> float:
         assert self.truth
         return max(self.truth.told_after, self.library.poll)

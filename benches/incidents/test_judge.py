@@ -6,10 +6,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
+from .alarm_report import alarm_rows
 from .day_report import DAY_VIEWS, by_hand
 from .figures import AGE, find_untrue_figures
 from .judge import Grade, Run
-from .ledger import Ledger
+from .ledger import Ledger, Wait
 from .libraries import PGWAKE
 from .report import Scorecard, grade_rows
 from .scenario import Scenario, Truth
@@ -68,11 +69,41 @@ HINT = replace(OK, level="pending", pending=("no-worker",))
 EVERY_HINT = replace(HINT, pending=tuple(set(names_by_title().values())))
 
 
-def scraped(program: Callable[[int], Statement], truth: Truth | None = TRUTH) -> Grade:
-    """The grade of an exporter that's scraped for an hour. A fault begins at second 0."""
+def watched(program: Callable[[int], Statement], truth: Truth | None = TRUTH) -> Run:
+    """A program that's asked for an hour. A fault begins at second 0."""
     run = Run(Scenario(lambda _stage: None, PGWAKE, truth), fault_at=0 if truth else None)
-    run.timelines[View.METRICS] = [replace(program(at), at=at) for at in range(-20, 3600, 4)]
-    return run.grade(View.METRICS)
+    for view in (View.WATCHER, View.METRICS):
+        run.timelines[view] = [replace(program(at), at=at) for at in range(-20, 3600, 4)]
+    return run
+
+
+def scraped(program: Callable[[int], Statement], truth: Truth | None = TRUTH) -> Grade:
+    return watched(program, truth).grade(View.METRICS)
+
+
+def alarming_after(seconds: int) -> Run:
+    return watched(lambda at: OK if at < 8 else HINT if at < seconds else ALARM)
+
+
+class Alarms(unittest.TestCase):
+    def test_only_an_alarm_is_in_time(self) -> None:
+        # pgwake polls every 30 s, so its alarm is due after 90 s.
+        for alarm_at, is_in_time in [(60, True), (104, True), (108, False), (4000, False)]:
+            self.assertEqual(alarming_after(alarm_at).is_in_time(View.WATCHER), is_in_time, alarm_at)
+
+    def test_they_are_counted_beside_the_baseline(self) -> None:
+        symptom = replace(ALARM, names=("nothing-starts",))
+        runs = [
+            alarming_after(80),
+            watched(lambda at: OK if at < 100 else symptom),
+            watched(lambda at: OK if at < 8 else HINT),
+            watched(lambda at: ALARM if 60 <= at < 3500 else OK),
+        ]
+        for run in runs[:3]:
+            run.waits = [Wait(2, 4000)]
+        rows = {row[0]: row[1:] for row in alarm_rows(runs)}
+        self.assertEqual(rows[View.WATCHER], ["1", "1", "2", "90 s"])
+        self.assertEqual(rows["by hand"], ["0", "3", "1", "64 s"])
 
 
 class StupidPrograms(unittest.TestCase):

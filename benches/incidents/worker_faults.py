@@ -2,7 +2,7 @@
 
 from math import inf
 
-from .libraries import LIBRARIES, PGWAKE, Library
+from .libraries import LIBRARIES, PGWAKE, WITH_STUCK_JOBS, Library
 from .scenario import Truth, fault
 from .stage import Stage
 from .symptoms import (
@@ -18,7 +18,7 @@ from .symptoms import (
 from .workload import HANGING_JOB, USUAL_JOBS, Job, Worker
 
 #: A run ends at most this many seconds after its fault can be told.
-WATCHED_FOR = 40
+WATCHED_FOR = 100
 #: Where a heartbeat may be missing for longer, the age of a job tells the fault first.
 LONGEST_SILENCE = 60
 
@@ -91,7 +91,7 @@ def replace_busy_worker(stage: Stage, worker: Worker) -> None:
     stage.start_worker(worker)
 
 
-@fault(orphans_truth, LIBRARIES)
+@fault(orphans_truth, WITH_STUCK_JOBS)
 def orphans(stage: Stage) -> None:
     """A worker is killed while it runs two jobs. Its successor does all the others."""
     replace_busy_worker(stage, Worker())
