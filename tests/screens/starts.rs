@@ -29,9 +29,13 @@ pub(super) fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> S
 }
 
 pub(super) fn verdict(sample: &Sample) -> Diagnosis {
-    let mut backlog = Backlog::empty(&sample.queue, sample.taken_at);
     let edge = *sample.vitals.oldest_ready.current().unwrap();
     let types = vec![TypeCount { job_type: "mail".to_owned(), jobs: 3, edge, ..TypeCount::default() }];
+    verdict_with_types(sample, types)
+}
+
+fn verdict_with_types(sample: &Sample, types: Vec<TypeCount>) -> Diagnosis {
+    let mut backlog = Backlog::empty(&sample.queue, sample.taken_at);
     backlog.ready = Reading::exact(ByType { types, ..ByType::default() }, sample.taken_at);
     let mut tracker = Tracker::new(Thresholds::default(), 30.0);
     tracker.set_backlog(backlog);
@@ -195,4 +199,23 @@ fn a_lock_without_an_age_counts_only_if_its_session_is_hidden_and_a_job_has_wait
         sample.evidence.locked_rows = Reading::exact(LockedRows { seen: 2, by }, sample.taken_at);
         assert_eq!(verdict(&sample).name, name);
     }
+}
+
+#[test]
+fn idle_workers_leave_the_jobs_of_every_named_queue_waiting() {
+    let mut sample = waiting(END, 300, 70.0, 70);
+    sample.ways.workers_serve = Served::Queue;
+    let ended = Some(EndedSessions { sessions: 4, has_successor: true });
+    let sessions = WorkerSessions { ended, unclear: 1, ..WorkerSessions::default() };
+    sample.activity.sessions = Reading::exact(sessions, sample.taken_at);
+    let of = |queue: &str, jobs, edge| TypeCount {
+        job_type: format!("{queue}/send"),
+        named_queue: Some(queue.to_owned()),
+        jobs,
+        edge: Some(edge),
+        ..TypeCount::default()
+    };
+    let types = vec![of("bills", 100, 70.0), of("mail", 200, 69.0)];
+    let said = verdict_with_types(&sample, types);
+    assert!(said.detail.starts_with("bills/send and mail/send: 300 ready"), "{said:?}");
 }

@@ -46,7 +46,7 @@ fn judge(facts: Facts<'_>) -> Judged {
                 let name = cause.blamed_type().unwrap_or(cause.record.queue_name());
                 Judged::bad(format!("{name} for {waited}")).because(format!("the oldest for {waited}"))
             }
-            Blame::IdleWorkers { why } => of_idle_workers(facts, cause, why),
+            Blame::IdleWorkers { why } => of_idle_workers(facts, why),
             _ => continue,
         };
         let judged = Judged { is_elsewhere: place > 0, ..judged }
@@ -61,8 +61,11 @@ fn blamed_wait_s(cause: &Cause) -> f64 {
     cause.wait_of(cause.blamed_type()).map_or(cause.waited_s(), |wait| wait.seconds)
 }
 
-fn of_idle_workers(facts: Facts<'_>, cause: &Cause, why: &str) -> Judged {
-    let types = cause.record.waits.iter().filter_map(|wait| wait.job_type.as_deref());
+/// No job of the table starts, so the types and the count are those of all named queues.
+fn of_idle_workers(facts: Facts<'_>, why: &str) -> Judged {
+    let waits = facts.waits();
+    let types =
+        waits.all.iter().filter(|wait| !wait.is_overdue).filter_map(|wait| wait.job_type.as_deref());
     let what = match Vec::from_iter(types.filter(|name| !name.is_empty())).as_slice() {
         [] => facts.sample.queue.clone(),
         [only] => (*only).to_owned(),
