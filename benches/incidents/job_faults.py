@@ -19,11 +19,13 @@ from .stage import Stage
 from .symptoms import (
     HEARTBEAT,
     JOBS_WAIT,
+    LONG_RUN,
     RUNS_10S,
     STALE_LEASE,
     STANDSTILL,
     WAITS_10S,
     names_of_a_hang,
+    symptoms_of_a_hang,
 )
 from .workload import HANGING_JOB, HOUR, USUAL_JOBS, Job, Worker
 
@@ -83,8 +85,8 @@ def job_kills_its_worker(stage: Stage) -> None:
 
 
 def hanging_truth(library: Library) -> Truth:
-    symptoms = ("nothing-finishes", *STANDSTILL) if library.waits_for_batch else ()
-    return Truth(names_of_a_hang(library), symptoms, 10, RUNS_10S, needs_past=True)
+    symptoms = symptoms_of_a_hang(library)
+    return Truth(names_of_a_hang(library), symptoms, 10, RUNS_10S, needs_past=True, no_alarm_for=LONG_RUN)
 
 
 @fault(hanging_truth, WITH_STUCK_JOBS)

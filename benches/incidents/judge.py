@@ -62,7 +62,8 @@ class Run:
     @property
     def alarm_due_at(self) -> float:
         """A fault that has been plain for as long as a job may wait is no passing deploy."""
-        return self.told_at + LATE
+        assert self.fault_at is not None and self.scenario.truth
+        return max(self.told_at + LATE, self.fault_at + self.scenario.truth.no_alarm_for)
 
     def is_excused(self, said: Statement, name: str | None) -> bool:
         """Whether the stage itself made this finding true. Without a name, any finding will do."""

@@ -28,6 +28,8 @@ class Truth:
     needs_past: bool = False
     #: Whether only the results of attempts tell it.
     needs_failures: bool = False
+    #: Seconds from the start of the fault before which no alarm is due.
+    no_alarm_for: float = 0
 
 
 def is_among(name: str, patterns: Sequence[str]) -> bool:

@@ -35,6 +35,7 @@ class Check(unittest.TestCase):
             (1, "PGWAKE WARNING - jobs: no job starts, 3 jobs wait", Grade.VAGUE),
             (1, "PGWAKE WARNING - jobs ready is 900", Grade.VAGUE),
             (1, "PGWAKE WARNING - jobs: probably no worker serves these jobs, mail", Grade.WRONG),
+            (1, "PGWAKE WARNING - jobs: no worker serves one queue, 3 jobs wait", Grade.WRONG),
             (2, "PGWAKE CRITICAL - jobs: table locked, by pid 7", Grade.WRONG),
             (0, "PGWAKE OK - jobs: no worker alive, 3 jobs wait (pending)", Grade.HINT),
             (0, "PGWAKE OK - jobs: no job starts, 3 jobs wait (pending)", Grade.VAGUE),

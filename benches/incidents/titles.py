@@ -8,6 +8,13 @@ FINDINGS = Path(__file__).parents[2] / "src/diagnosis/findings"
 NAME = re.compile(r'^    name: "([^"]+)"', re.MULTILINE)
 #: A finding's usual title, and those for its special cases.
 TITLE = re.compile(r'\btitle(?:: | = )[^"\n]*"([^"]+)"')
+WORDS = FINDINGS.with_name("words") / "mod.rs"
+#: A cause gives its title to whichever finding leads. These findings state the same.
+TITLES_OF_CAUSES = {
+    "jobs are stuck behind one type": "job-runs-long",
+    "no worker serves one queue": "type-waits",
+    "one queue stands still": "type-waits",
+}
 
 
 @cache
@@ -19,7 +26,9 @@ def names_by_title() -> dict[str, str]:
             for title in TITLE.findall(source):
                 names[title] = name[1]
     assert names, f"no finding in {FINDINGS}"
-    return names
+    for title in TITLES_OF_CAUSES:
+        assert f'"{title}"' in WORDS.read_text(), f"no title '{title}' in {WORDS}"
+    return names | TITLES_OF_CAUSES
 
 
 def findings_in(line: str) -> tuple[str, ...]:

@@ -14,11 +14,12 @@ from .symptoms import (
     STANDSTILL,
     WAITS_10S,
     names_of_a_hang,
+    symptoms_of_a_hang,
 )
 from .workload import HANGING_JOB, USUAL_JOBS, Job, Worker
 
-#: A run ends at most this many seconds after its fault can be told.
-WATCHED_FOR = 100
+#: A run with right answers ends about this many seconds after its fault can be told.
+WATCHED_FOR = 85
 #: Where a heartbeat may be missing for longer, the age of a job tells the fault first.
 LONGEST_SILENCE = 60
 
@@ -79,7 +80,8 @@ def orphans_truth(library: Library) -> Truth:
         # Nothing proves the death yet. The age of the locks is all that can be said.
         return Truth(causes_or_hang, (), 10, RUNS_10S, needs_past=True)
     why = f"the library hands the jobs out again, and they hang: {RUNS_10S}"
-    return Truth(causes_or_hang, ("job-repeats",), rescue_after + library.poll + 10, why, needs_past=True)
+    symptoms = ("job-repeats", *symptoms_of_a_hang(library))
+    return Truth(causes_or_hang, symptoms, rescue_after + library.poll + 10, why, needs_past=True)
 
 
 def replace_busy_worker(stage: Stage, worker: Worker) -> None:
