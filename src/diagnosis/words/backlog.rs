@@ -10,10 +10,11 @@ use crate::text::{age, rate, width};
 /// Makes a bad finding's evidence of its backlog. `late` is a type that's beyond its own limit, in words.
 pub(in crate::diagnosis) fn with_backlog(cause: &Cause, judged: Judged, late: Option<String>) -> Judged {
     let mut evidence = Vec::from_iter(late);
-    evidence.extend(size(cause));
-    if let Some(way) = describe_way(cause) {
+    let way = describe_way(cause);
+    evidence.extend(size(cause, way.as_deref()));
+    if let Some(way) = way {
         // The verdict's sentence has room for two facts. The first says most about the cause, and the second is the direction.
-        let is_too_long = width(&evidence[0]) + width(" · ") + width(&way) > SENTENCE_CELLS;
+        let is_too_long = !fit_in_sentence(&evidence[0], &way);
         let is_first = match cause.blame {
             Blame::InSlots(_) | Blame::PassedOver { .. } | Blame::Slower(_) => true,
             Blame::Flood { .. } => false,
@@ -29,19 +30,26 @@ pub(in crate::diagnosis) fn with_backlog(cause: &Cause, judged: Judged, late: Op
     judged
 }
 
-/// At least one fact.
-fn size(cause: &Cause) -> Vec<String> {
+fn fit_in_sentence(first: &str, second: &str) -> bool {
+    width(first) + width(" · ") + width(second) <= SENTENCE_CELLS
+}
+
+/// At least one fact. The first has the queue's name, and leaves the age for later if `way` needs the room.
+fn size(cause: &Cause, way: Option<&str>) -> Vec<String> {
     let pile = &cause.record.pile;
     let mut ready = format!("{} ready", pile.quality.count(pile.jobs));
     if let Some(name) = &cause.record.named_queue {
         ready += &format!(" in {}", describe_queue(name));
     }
     let oldest = format!("the oldest for {}{}", pile.age_quality.mark(), age(cause.waited_s()));
+    let both = format!("{ready}, {oldest}");
+    let lacks_room = way.is_some_and(|way| !fit_in_sentence(&both, way));
     match &cause.blame {
         Blame::Flood { job_type } if !job_type.is_empty() => {
             vec![format!("{ready}, mostly {job_type}"), oldest]
         }
-        _ => vec![format!("{ready}, {oldest}")],
+        _ if lacks_room && cause.record.named_queue.is_some() => vec![ready, oldest],
+        _ => vec![both],
     }
 }
 
@@ -63,5 +71,36 @@ fn describe_way(cause: &Cause) -> Option<String> {
         }),
         None if cause.grows || matches!(cause.blame, Blame::Queue { .. }) => None,
         None => pile.direction.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::DateTime;
+
+    use super::*;
+    use crate::diagnosis::cause;
+    use crate::diagnosis::harm::Harms;
+    use crate::diagnosis::records::evidence::Pile;
+    use crate::diagnosis::records::record::{Records, Wait, WorkRecord};
+    use crate::diagnosis::views::shown_facts::first_facts;
+
+    #[test]
+    fn the_sentence_of_a_named_queue_has_room_for_its_direction() {
+        let direction = Some("catching up, empty in ~6m".to_owned());
+        let table = WorkRecord {
+            named_queue: Some("mail".to_owned()),
+            waits: vec![Wait { jobs: 1087, seconds: 685.0, limit_s: 60.0, ..Wait::default() }],
+            pile: Pile { jobs: 1087, direction, is_worked_off: true, ..Pile::default() },
+            owed_for_s: Some(685.0),
+            wait_limit_s: 60.0,
+            last_success_s: Some(1.0),
+            ..WorkRecord::default()
+        };
+        let records = Records { table, ..Records::default() };
+        let causes = cause::find(&records, &Harms::of(&records), &[], DateTime::UNIX_EPOCH);
+        let detail = with_backlog(&causes[0], Judged::bad(""), None).detail;
+        assert_eq!(first_facts(&detail), "1,087 ready in the queue mail · catching up, empty in ~6m");
+        assert!(detail.ends_with("the oldest for 11m25s"), "{detail}");
     }
 }
