@@ -65,7 +65,7 @@ impl<'a> Record<'a> {
             for of in &past.types {
                 let last_success = of.last_success.or(of.succeeded_after);
                 let queue = record.add(sample, &of.job_type, of.named_queue.as_deref(), last_success);
-                queue.last_added = queue.last_added.max(of.last_added);
+                queue.last_added = queue.last_added.max(of.last_known_added);
             }
             if let Some((attempts, at)) = attempts.zip(activity.attempts.at()).filter(|_| past.is_cut) {
                 unlisted_until =
@@ -113,5 +113,29 @@ impl<'a> Record<'a> {
     /// Whether each success of this queue would be read. The newest rows by key miss old jobs that ended just now.
     pub(super) fn is_complete_for(&self, queue: Option<&QueueEnds<'_>>) -> bool {
         self.has_successes_of(queue) && self.attempts.is_some_and(|attempts| attempts.is_whole)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::model::{Past, Reading, TypeRecord};
+
+    #[test]
+    fn only_a_job_that_is_known_to_have_come_later_has_passed_the_waiting_ones() {
+        let now = DateTime::UNIX_EPOCH + TimeDelta::days(1);
+        let served_after = |last_known_added| {
+            let mut sample = Sample::empty("jobs", now);
+            let types =
+                vec![TypeRecord { last_added: Some(now), last_known_added, ..TypeRecord::default() }];
+            sample.activity.past = Reading::exact(Past { types, ..Past::default() }.into(), now);
+            let mut ends = Sums::default();
+            ends.served_after = Some(now);
+            Record::of(&sample, &ends).of_queue("").unwrap().served_after(&ends)
+        };
+        assert_eq!(served_after(Some(now)), Some(now - TimeDelta::minutes(5)));
+        assert_eq!(served_after(None), None);
     }
 }

@@ -379,7 +379,8 @@ fn urgency(record: &TypeRecord) -> Urgency {
 }
 
 fn sums_of(end: &End, at: f64, lacks_end_times: bool) -> EndSums {
-    let mut sums = EndSums { added: Times::one(end.due.unwrap_or(at)), ..EndSums::default() };
+    let added = Times::one(end.due.unwrap_or(at));
+    let mut sums = EndSums { added, last_known_added: end.due, ..EndSums::default() };
     if end.has_failed() {
         sums.deaths = Times::one(at);
         return sums;

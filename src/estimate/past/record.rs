@@ -88,6 +88,7 @@ impl TypeEnds {
         let last_death = last(self.total(|sums| sums.deaths));
         let newest_death = self.sums.values().rfind(|sums| sums.deaths.jobs > 0);
         let is_death_dated = newest_death.is_some_and(|sums| sums.by_creation == 0);
+        let known_added = self.sums.values().filter_map(|sums| sums.last_known_added);
         TypeRecord {
             job_type: self.job_type.clone(),
             key: key.to_owned(),
@@ -97,6 +98,7 @@ impl TypeEnds {
             last_death: last_death.filter(|_| is_death_dated),
             died_after: last_death.filter(|_| !is_death_dated),
             last_added: last(self.total(|sums| sums.added)),
+            last_known_added: known_added.reduce(f64::max).and_then(from_epoch_s),
             deaths_in_a_row: shown_since
                 .and_then(|since| self.deaths_in_a_row(since.max(known.missed_until))),
             recent_deaths: shown_since.and_then(|since| self.recent_deaths(since, known)),

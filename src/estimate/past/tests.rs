@@ -92,6 +92,16 @@ fn the_example_of_the_ledger() {
 }
 
 #[test]
+fn an_end_without_its_due_time_does_not_say_when_its_job_was_added() {
+    let mut remembered = remembering([(30, true)], 30);
+    let due = now() - TimeDelta::minutes(20);
+    let mut ends = ended(1..3, Outcome::Succeeded, 5.0);
+    ends[0].due = Some(epoch_s(due));
+    remembered.add_ends(&read_after(6.0, ends, Vec::new()), Some(0));
+    assert_eq!(record(&mut remembered).last_known_added, Some(due));
+}
+
+#[test]
 fn overlapping_reads_count_each_of_many_jobs_once() {
     let mut remembered = remembering([(30, true)], 30);
     let batch = |n: i64| ended(n * 400..n * 400 + 400, Outcome::Succeeded, n as f64 * 0.4);

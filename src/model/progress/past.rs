@@ -46,8 +46,11 @@ pub struct TypeRecord {
     /// In place of a `last_death` that has no time: when that job was created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub died_after: Option<DateTime<Utc>>,
-    /// When its newest finished job was added.
+    /// When its newest finished job was added. If a log doesn't say, that job's end stands in.
     pub last_added: Option<DateTime<Utc>>,
+    /// The same without such a stand-in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_known_added: Option<DateTime<Utc>>,
     /// The deaths since the last success, as far back as a success would show.
     pub deaths_in_a_row: Option<Deaths>,
     /// The last hour, or as much of it as a success would show in. `since` is when deaths became that common.

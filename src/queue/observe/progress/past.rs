@@ -37,8 +37,10 @@ pub(crate) struct EndSums {
     /// The deaths without a time of their own, which count from their creation.
     pub by_creation: u64,
     pub deaths: Times,
-    /// When all of them were added.
+    /// When all of them were added. If a log doesn't say, the end stands in.
     pub added: Times,
+    /// The newest of those times that is no stand-in.
+    pub last_known_added: Option<f64>,
     /// The successes that have a start, and their seconds together.
     pub runs: u64,
     pub run_s: f64,
@@ -209,6 +211,7 @@ fn type_sums(row: &Row) -> Result<TypeSums, Error> {
             successes: times(successes, "first_success", "last_success")?,
             deaths: times(deaths, "first_death", "last_death")?,
             added: times(successes + deaths, "first_added", "last_added")?,
+            last_known_added: seconds("last_known_added")?,
             by_due_time: jobs("by_due_time")?,
             by_creation: jobs("by_creation")?,
             runs: jobs("runs")?,
@@ -251,6 +254,9 @@ impl EndSums {
         self.successes.add(other.successes);
         self.deaths.add(other.deaths);
         self.added.add(other.added);
+        if other.last_known_added > self.last_known_added {
+            self.last_known_added = other.last_known_added;
+        }
         self.by_due_time += other.by_due_time;
         self.by_creation += other.by_creation;
         self.runs += other.runs;

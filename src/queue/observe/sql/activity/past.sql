@@ -6,7 +6,7 @@ with sums as (
          count(*) filter (where has_succeeded) as successes, count(*) filter (where not has_succeeded) as deaths,
          min(at) filter (where has_succeeded) as first_success, max(at) filter (where has_succeeded) as last_success,
          min(at) filter (where not has_succeeded) as first_death, max(at) filter (where not has_succeeded) as last_death,
-         min(coalesce(added, at)) as first_added, max(coalesce(added, at)) as last_added,
+         min(coalesce(added, at)) as first_added, max(coalesce(added, at)) as last_added, max(added) as last_known_added,
          count(*) filter (where has_succeeded and at >= started) as runs,
          count(*) filter (where has_succeeded and is_due_time) as by_due_time,
          count(*) filter (where not has_succeeded and is_due_time and at is not null) as by_creation,
@@ -24,5 +24,5 @@ with sums as (
 )
 select md5(r.kind) as key, {kind} as kind, {queue} as queue, r.start, r.successes, r.deaths, r.first_success, r.last_success,
        r.first_death, r.last_death, r.first_added, r.last_added, r.runs, r.run_s, r.oldest_success, r.oldest_end, r.ends,
-       r.by_due_time, r.by_creation
+       r.by_due_time, r.by_creation, r.last_known_added
 from ranked r where r.place <= {buckets} order by r.place, r.start desc limit {rows}
