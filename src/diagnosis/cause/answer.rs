@@ -83,7 +83,7 @@ pub(in crate::diagnosis) struct InSlots {
     pub runs: Runs,
     /// The leases of its named queue.
     pub of_all: u64,
-    /// Whether other queues of the table have leases, too.
+    /// Whether the table has other named queues.
     pub is_part_of_table: bool,
     /// Since the records last showed that.
     pub ago_s: f64,

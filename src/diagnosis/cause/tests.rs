@@ -239,6 +239,14 @@ fn a_thousand_jobs_are_a_flood_unless_they_came_in_an_overload() {
 }
 
 #[test]
+fn the_leases_of_a_named_queue_are_its_own_although_the_others_hold_none_just_now() {
+    let runs = Runs { named_queue: Some("mailers".to_owned()), ..holding("mail", 4) };
+    let mut records = without_success(mails(90.0, &[runs]));
+    records.table.named_queue = Some("mailers".to_owned());
+    assert!(matches!(blame(&records), Blame::InSlots(it) if it.is_part_of_table));
+}
+
+#[test]
 fn growth_stays_until_the_numbers_refute_it_or_it_has_levelled_off() {
     let earlier = after(&[], &pile(500, 3.0), 0);
     let grows = |records: Records, second| after(&earlier, &records, second)[0].grows;

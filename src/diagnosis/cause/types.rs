@@ -40,7 +40,7 @@ pub(super) fn in_slots(line: Line<'_>) -> Option<Blame> {
     if is_only_busy || is_overtaken || are_all_lost || is_cut && runs.leases * 2 <= of_all {
         return None;
     }
-    let is_part_of_table = of_all < line.records.runs.iter().map(|runs| runs.leases).sum();
+    let is_part_of_table = line.record.named_queue.is_some();
     Some(Blame::InSlots(InSlots {
         runs: Runs { usual_s, ..runs.clone() },
         of_all,
