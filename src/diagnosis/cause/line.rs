@@ -50,6 +50,11 @@ impl<'a> Line<'a> {
         self.works() && self.record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S)
     }
 
+    /// Whether it's a named queue that gets nothing done. The rates of its table are then those of the others.
+    pub(super) fn stands_alone(&self) -> bool {
+        self.record.named_queue.is_some() && !self.works()
+    }
+
     /// Whether a job has succeeded within the time that one may wait.
     pub(super) fn works(&self) -> bool {
         self.record.since_success_s() <= self.record.wait_limit_s

@@ -57,7 +57,8 @@ pub(in crate::diagnosis) fn find(
 ) -> Vec<Cause> {
     let mut causes = Vec::new();
     for (record, ruling) in by_urgency(records, harms).into_iter().take(MOST_QUEUES) {
-        let line = Line { records, record, ruling, grows: record.pile.grows == Some(true) };
+        let mut line = Line { records, record, ruling, grows: false };
+        line.grows = record.pile.grows == Some(true) && !line.stands_alone();
         let found = choose(line, now);
         let mut cause = match earlier.iter().find(|cause| cause.record.named_queue == record.named_queue) {
             Some(earlier) => steady::keep(found, earlier, line, now),

@@ -26,7 +26,7 @@ pub(super) fn keep(mut found: Cause, earlier: &Cause, line: Line<'_>, now: DateT
         && (now - earlier.seen.most_jobs_at).as_seconds_f64() > STOPPED_AFTER_S;
     let keeps_growing = earlier.grows
         && pile.jobs >= SMALLEST_BACKLOG
-        && !(is_refuted || has_levelled_off || line.has_stopped());
+        && !(is_refuted || has_levelled_off || line.has_stopped() || line.stands_alone());
     let is_same_overload = keeps_growing
         && earlier.blame == Blame::Nobody
         && matches!(found.blame, Blame::Flood { .. })

@@ -239,6 +239,20 @@ fn a_thousand_jobs_are_a_flood_unless_they_came_in_an_overload() {
 }
 
 #[test]
+fn a_named_queue_that_stands_does_not_fall_behind_with_its_table() {
+    let with_success = |ago_s| {
+        let mut records = pile(500, 3.0);
+        records.table.named_queue = Some("mailers".to_owned());
+        records.table.last_success_s = Some(ago_s);
+        records
+    };
+    let earlier = after(&[], &with_success(1.0), 0);
+    assert!(earlier[0].grows);
+    assert!(!after(&[], &with_success(61.0), 0)[0].grows);
+    assert!(!after(&earlier, &with_success(61.0), 60)[0].grows);
+}
+
+#[test]
 fn the_leases_of_a_named_queue_are_its_own_although_the_others_hold_none_just_now() {
     let runs = Runs { named_queue: Some("mailers".to_owned()), ..holding("mail", 4) };
     let mut records = without_success(mails(90.0, &[runs]));
