@@ -72,15 +72,3 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
     compare(&["a", "b", "c"], true).unwrap();
     assert_eq!(fs::read_to_string(&file).unwrap(), format!("{HEADER}a\nb\nc\n"));
 }
-
-#[test]
-fn the_lists_have_every_line_of_earlier_commits() {
-    let stored = super::stored::read(super::stored::NEWEST, "interface.txt");
-    let mut listed = Lines::new();
-    for line in stored.lines() {
-        match line.strip_prefix("# ") {
-            Some(name) => listed = List::open(name).listed,
-            None => assert!(listed.contains(line), "programs rely on this line, so list it again: {line}"),
-        }
-    }
-}

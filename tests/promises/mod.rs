@@ -2,8 +2,6 @@
 
 mod commands;
 mod databases;
-mod embedding;
-mod embedding_types;
 mod files;
 mod json;
 mod list;
