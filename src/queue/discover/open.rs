@@ -190,6 +190,7 @@ impl Table {
             job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),
             key: type_of(profile.columns.key.as_deref().unwrap_or_default()),
             idempotency_key: type_of(profile.columns.idempotency_key.as_deref().unwrap_or_default()),
+            creation: profile.stored_creation(&self.shape),
             integers: self.shape.columns.iter().filter(is_integer).map(|c| c.name.clone()).collect(),
             bytes: self
                 .shape

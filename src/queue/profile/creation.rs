@@ -1,6 +1,6 @@
 //! Recognizes the column that records when a job was created. It belongs to the application, so no update writes it.
 
-use super::Profile;
+use super::{Profile, Role, Shape};
 use crate::text::clean;
 
 /// Names that mean the time of creation, in lower case and without underscores.
@@ -23,6 +23,21 @@ pub(super) fn why_fixed(run_at: &str) -> String {
 impl Profile {
     pub(crate) fn records_creation(&self, column: &str) -> bool {
         records_creation(column, self.columns.created_at.as_deref())
+    }
+
+    /// The time of creation of the row `t`, in SQL that depends on no setting of the session.
+    pub(in crate::queue) fn stored_creation(&self, shape: &Shape) -> Option<String> {
+        let layout = self.layout.as_deref()?;
+        let is_fixed = |name: &str| {
+            let is_kept =
+                |role| matches!(role, Role::Id | Role::CreatedAt | Role::RunAt | Role::RunAtUnset);
+            layout.roles().all(|(role, column)| column != name || is_kept(role))
+        };
+        let named = layout.column(Role::CreatedAt).and_then(|name| shape.column(name));
+        let by_name = shape.columns.iter().filter(|c| c.kind.is_time() && records_creation(&c.name, None));
+        let column = named.into_iter().chain(by_name).find(|column| is_fixed(&column.name))?;
+        let value = column.stored_sql();
+        Some(if column.kind.is_time() { format!("extract(epoch from {value})") } else { value })
     }
 
     /// Whether the due time is the time of creation, so that it never changes.

@@ -25,6 +25,8 @@ pub(super) struct Types {
     pub job_type: String,
     pub key: String,
     pub idempotency_key: String,
+    /// When a row was created, in SQL. Its text is the same for every session and every attempt.
+    pub creation: Option<String>,
     /// Names of the columns with a built-in integer type.
     pub integers: Vec<String>,
     /// Names of the `bytea` columns.

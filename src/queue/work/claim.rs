@@ -23,8 +23,8 @@ pub struct Job {
     pub queue: String,
     /// Id as text, whatever its type.
     pub id: String,
-    /// Unique per job and stable across attempts, so that receivers can apply a job only once. If the table has no key
-    /// column, the key is built from the queue's name and the id, and may not be unique across databases.
+    /// Unique per job and stable across attempts, so that receivers can apply a job only once. If your own table has
+    /// no column for it, it's made from the names of the database and the table, the id and the time of creation.
     pub idempotency_key: String,
     /// Identifies this claim, so that only its worker can finish the job.
     pub token: String,

@@ -4,6 +4,7 @@ mod backlog;
 mod beside_a_relay;
 mod guest;
 mod holders;
+mod idempotency_keys;
 mod new_profiles;
 mod refusals;
 mod repeated_ids;

@@ -141,9 +141,25 @@ impl Builder<'_> {
             format!("case when {small} then {} end as payload", text(&c.payload)),
             format!("{small} as small, {} as key", text(&c.key)),
             format!("{} as attempts, {} as max_attempts", number(&c.attempts), number(&c.max_attempts)),
-            format!("{} as idempotency_key", text(&c.idempotency_key)),
+            format!("{} as idempotency_key", self.idempotency_key(&id)),
         ]
         .join(",\n    ")
+    }
+
+    /// The stored key. An application's other jobs get one that's unique beyond this database, even if another has the
+    /// same name. It's null for a UUID, which is unique by itself.
+    fn idempotency_key(&self, id: &str) -> String {
+        const UUID: &str = "^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$";
+        let stored = self.text_or_null(self.p.columns.idempotency_key.as_ref(), "text");
+        if !self.p.is_hand_written() {
+            return stored;
+        }
+        let table = quote_literal(&format!("{}.{}", self.p.schema, self.p.table));
+        let creation = self.types.creation.as_deref().unwrap_or("null");
+        format!(
+            "coalesce({stored}, case when {id}::text !~* '{UUID}' \
+             then concat_ws('/', current_database(), {table}, {id}, {creation}) end)"
+        )
     }
 
     /// Whether a job became due later than it was created, so that no wake-up announced it.
