@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::logging::Writer;
 use super::options::settings;
-use super::shell_line::words_of_typed;
+use super::shell_line::words_of;
 use super::{Connect, Failure};
 use crate::config::{HandlerKind, Handling, WorkerSettings};
 use crate::model::FoundHandler;
@@ -105,7 +105,7 @@ impl HandlerSource {
     /// The handler for a command that a person has typed, with the file's other settings.
     pub(super) fn typed(&self, line: &str) -> Result<(JobHandler, WorkerSettings, FoundHandler), Failure> {
         let settings = settings::load(&self.0)?.settings;
-        let exec = exec_handler(&words_of_typed(line).map_err(Failure::usage)?, None, &settings.handling)?;
+        let exec = exec_handler(&words_of(line).map_err(Failure::usage)?, None, &settings.handling)?;
         let runs = Some(exec.command_line());
         let handler = JobHandler { work: Work::Exec(exec), handling: settings.handling, log: None };
         let found = FoundHandler {
@@ -135,7 +135,7 @@ fn exec_handler(
     };
     let Some((program, rest)) = command.split_first() else {
         return Err(Failure::usage(
-            "--handler exec needs a command: give it after --, as in: pgwake work -- ./job --flag, or set command in \
+            "--handler exec needs a command: give it after --, as in: pgwake work --queue jobs -- ./job --flag, or set command in \
              [worker] of the configuration file",
         ));
     };

@@ -13,13 +13,8 @@ fn in_shell(shell: &[&str], line: &str) -> Vec<OsString> {
     line.split_whitespace().map(OsString::from).collect()
 }
 
-/// The words of `--command`.
-pub(super) fn words_of(line: &str) -> Vec<OsString> {
-    in_shell(&["sh"], line)
-}
-
-/// The words of a line that was typed into the dashboard. It fails if one of its commands does.
-pub(super) fn words_of_typed(line: &str) -> Result<Vec<OsString>, &'static str> {
+/// The words of a line from `--command` or the dashboard. It fails if one of its commands does.
+pub(super) fn words_of(line: &str) -> Result<Vec<OsString>, &'static str> {
     strict_words(line, Exec::new("bash", &[]).is_ok())
 }
 
@@ -47,7 +42,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typed_line_fails_with_any_of_its_commands_and_the_option_only_with_its_last() {
+    fn a_line_fails_with_any_of_its_commands() {
         for (line, with_bash, without_bash) in [
             ("false | cat", Some(false), None),
             ("true | cat", Some(true), None),
@@ -57,7 +52,6 @@ mod tests {
         ] {
             assert_eq!(strict_words(line, true).ok().map(succeeds), with_bash, "{line}");
             assert_eq!(strict_words(line, false).ok().map(succeeds), without_bash, "{line}");
-            assert!(succeeds(words_of(line)), "{line}");
         }
     }
 }

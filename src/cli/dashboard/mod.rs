@@ -99,7 +99,8 @@ pub(super) fn prepare(
     let Options { connect, config: found, target, .. } = options;
     let read_only = if args.read_only { Some("--read-only".to_owned()) } else { options.why_read_only() };
     sampler.read_only.clone_from(&read_only);
-    let command = words_of(args.command.as_deref().unwrap_or_default());
+    let command = words_of(args.command.as_deref().unwrap_or_default())
+        .map_err(|why| Failure::usage(format!("--command: {why}")))?;
     if args.command.is_some() && command.is_empty() {
         return Err(Failure::usage("--command: is empty; give a program, as in --command './job --flag'"));
     }
