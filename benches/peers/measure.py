@@ -84,7 +84,8 @@ class Bench:
         """The worker process of a drain."""
         if not peer.name.startswith("pgwake"):
             return [*self.driver(peer), "drain", *(f"{k}={v}" for k, v in peer.settings.items())]
-        words = [str(peer.program or self.pgwake), "work", "--handler", "noop", "--until-empty", "--budget", "off"]
+        words = [str(peer.program or self.pgwake), "work", "--queue", "jobs", "--handler", "noop"]
+        words += ["--until-empty", "--budget", "off"]
         for key, value in peer.settings.items():
             words += [f"--{key}", str(value)]
         return words

@@ -63,7 +63,7 @@ def contenders(site: Site, peers: list[Peer], pipe: Path) -> list[Contender]:
             found.append(Contender("pgwake, eager, with a Rust handler", peer, [str(in_rust)]))
         else:
             print(f"no row for a Rust handler, because {in_rust} is missing")
-        handler = ["--handler", "exec", "--", "sh", "-c", 'echo started >"$0"', str(pipe)]
+        handler = ["--queue", "jobs", "--", "sh", "-c", 'echo started >"$0"', str(pipe)]
         for options in ([], ["--eager"]):
             found.append(Contender(" ".join(["pgwake", *options]), peer, [str(site.pgwake), "work", *options, *handler]))
     return found

@@ -57,7 +57,7 @@ const OPTIONS: &[Guess] = &[
     guess("--id --job --job-id", "name a job, give its id without an option", "pgwake job 4711", ""),
     guess("--force -f -y", "act without a question", "--yes", ""),
     guess("--db --database --url --dsn --database-url", "name the database", "-d NAME, or -d postgres://…", ""),
-    guess("--drain", "drain a queue, press w in the dashboard, or run", "pgwake work --until-empty -- COMMAND", ""),
+    guess("--drain", "drain a queue, press w in the dashboard, or run", "pgwake work --queue NAME --until-empty -- COMMAND", ""),
 ];
 
 /// `to find jobs: pgwake job --find 4711`. `rest` are the arguments after the guessed command.

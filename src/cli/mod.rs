@@ -24,8 +24,10 @@ mod runtime;
 mod screen;
 mod shell_line;
 mod signals;
+mod unnamed_queue;
 mod watch;
 mod work;
+mod worker_status;
 
 use std::process::ExitCode;
 

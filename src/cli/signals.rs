@@ -17,6 +17,9 @@ use crate::tui::terminal;
 const CLOSE_PAUSES: u32 = 300;
 const CLOSE_PAUSE: Duration = Duration::from_millis(5);
 
+/// Signals this close together count as one request: the shell, the kernel and `timeout` can each send a signal.
+pub(super) const SAME_REQUEST: Duration = Duration::from_secs(1);
+
 pub(super) enum Request {
     /// Shut down gracefully. Holds the signal's name.
     Quit(&'static str),

@@ -10,15 +10,15 @@ use tokio::time::sleep_until;
 
 use super::handler::{JobHandler, configured_queues};
 use super::logging::Writer;
-use super::options::settings;
-use super::signals::{Request, Signals};
-use super::{Connect, Failure, Options, Outcome, print, print_err};
+use super::options::{hints, settings};
+use super::signals::{Request, SAME_REQUEST, Signals};
+use super::{Connect, Failure, Options, Outcome, print, print_err, unnamed_queue};
 use crate::model::{Event, Sink};
 use crate::postgres::Backoff;
 use crate::queue::QueueError;
 use crate::text::{count, counted, parse_time};
 use crate::tui::terminal;
-use crate::worker::{self, Concurrency, Stop, Summary, WorkerError};
+use crate::worker::{self, Brake, Ending, Policy, Stop, Summary, WorkerError};
 use crate::{config, export, sampler};
 
 #[derive(Debug, Args)]
@@ -42,7 +42,7 @@ pub struct WorkArgs {
     /// Claim only jobs of this type. Repeatable [default: all types].
     #[arg(long = "type", value_name = "TYPE")]
     pub types: Vec<String>,
-    /// Exit when no job is due and this worker has none left.
+    /// Exit when no job is due and this worker has none left. On your own table, also stop where the dashboard's w does.
     #[arg(long)]
     pub until_empty: bool,
     /// If the queue was idle, scan at once after a wake-up instead of waiting for --debounce.
@@ -51,7 +51,7 @@ pub struct WorkArgs {
     /// Jobs per claim [default: 10].
     #[arg(long, value_name = "N")]
     pub batch: Option<String>,
-    /// Jobs to run at the same time [default: 10; under row locks 1, which keeps their order].
+    /// Jobs to run at the same time [default: 10; on your own table 1, which keeps their order].
     #[arg(long, value_name = "N")]
     pub concurrency: Option<String>,
     /// Database sessions for claiming and finishing jobs. One is enough for all but the fastest queues [default: 1].
@@ -94,14 +94,10 @@ Environment variables of the command:
   PGWAKE_SCAN_REASON      scan that found the job: startup, notify, fallback or reconnect
   PGWAKE_IDEMPOTENCY_KEY  the same for every attempt of a job";
 
-/// How long running jobs may take after Ctrl-Z before their commands get SIGTERM. Short, because the user is waiting.
-const SUSPEND_GRACE: Duration = Duration::from_secs(1);
-/// Signals this close together count as one request: the shell, the kernel and `timeout` can each send a signal.
-const SAME_REQUEST: Duration = Duration::from_secs(1);
 /// How often to repeat the second `Stop::stop`, which ends the grace period. Repeating is needed because two calls in
 /// quick succession can count as one.
 pub(super) const REPEAT_STOP: Duration = Duration::from_millis(250);
-/// Exit code of `--until-empty` when due jobs are left.
+/// Exit code when the fate of a job is unknown, or `--until-empty` leaves due jobs.
 const JOBS_LEFT: u8 = 3;
 
 pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
@@ -120,7 +116,7 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     ] {
         settings::set_option(&mut found, ("worker", key), value.as_deref())?;
     }
-    let settings = config::WorkerSettings { eager: args.eager || found.worker.eager, ..found.worker };
+    let mut settings = config::WorkerSettings { eager: args.eager || found.worker.eager, ..found.worker };
     let prunes = settings.keep.is_some_and(|keep| !keep.is_zero());
     if !args.types.is_empty() {
         found.handling.types = args.types;
@@ -128,7 +124,7 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let handler = JobHandler::find(args.handler, &args.command, args.job_timeout, &found.handling)?;
     let Some(mut handler) = handler else {
         return Err(Failure::usage(
-            "no handler for the jobs: give a command after --, as in: pgwake work -- ./job --flag, or set command in \
+            "no handler for the jobs: give a command after --, as in: pgwake work --queue jobs -- ./job --flag, or set command in \
              [worker] of the configuration file, or use --handler",
         ));
     };
@@ -136,6 +132,12 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     if name.is_empty() || crate::text::clean(&name) != name {
         return Err(Failure::usage("--name: must be one line of plain text"));
     }
+    if !unnamed_queue::has_name(&options) {
+        return Err(unnamed_queue::refusal(&options).await);
+    }
+    let brake = if args.until_empty { Brake::Drain } else { Brake::Service };
+    let jobs_at_once = args.concurrency.is_some().then_some(settings.concurrency);
+    let policy = Policy::of_guest(brake, &found.handling, jobs_at_once, &mut settings);
     let setup = worker::Setup {
         name,
         conninfo: options.conninfo()?,
@@ -146,30 +148,47 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let writer = Writer::start();
     handler.log = Some(writer.clone());
     let queues = configured_queues(connect, &found.handling);
-    let is_asked_for = args.concurrency.is_some() && settings.concurrency > 1;
-    let worker = Worker {
-        setup,
-        queues,
-        concurrency: if is_asked_for { Concurrency::Everywhere } else { Concurrency::WithoutRowLocks },
-        handler,
-        sink: log_events(writer.clone()),
-        writer: writer.clone(),
-    };
-    let summary = worker.run().await?;
+    let worker =
+        Worker { setup, queues, policy, handler, sink: log_events(writer.clone()), writer: writer.clone() };
+    let Ending { summary, trouble } = worker.run().await?;
     let line = totals(&summary, prunes);
     writer.write(move || drop(print(&line)));
     writer.flush();
-    let why = match summary.left {
-        _ if !worker.setup.until_empty => return Ok(()),
-        Some(0) if summary.left_running == 0 => return Ok(()),
+    if let Some(trouble) = trouble {
+        let mut notes = Vec::new();
+        if let WorkerError::UnfitQueue(queue, _) = &trouble
+            && summary.failed > 0
+        {
+            let same_queue = hints::same_queue(connect, worker.setup.conninfo.settings(), queue);
+            notes.push(format!(
+                "to see the failures, and how to retry them: `pgwake job failures{same_queue}`"
+            ));
+        }
+        return Err(Failure { notes, ..Failure::failed(trouble) });
+    }
+    match what_is_left(&summary, worker.setup.until_empty) {
+        Some(why) => Err(Failure { code: JOBS_LEFT, ..Failure::failed(why) }),
+        None => Ok(()),
+    }
+}
+
+fn what_is_left(summary: &Summary, until_empty: bool) -> Option<String> {
+    if summary.unknown > 0 {
+        let jobs = counted(summary.unknown, "job");
+        return Some(format!(
+            "up to {jobs} may stay marked as running; `pgwake job leases` lists the running jobs"
+        ));
+    }
+    Some(match summary.left {
+        _ if !until_empty => return None,
+        Some(0) if summary.left_running == 0 => return None,
         Some(0) => {
             format!("the table has {} as running that ran here", counted(summary.left_running, "job"))
         }
         Some(1) => "1 due job is left".to_owned(),
         Some(n) => format!("{} due jobs are left", count(n)),
         None => "due jobs may be left".to_owned(),
-    };
-    Err(Failure { code: JOBS_LEFT, ..Failure::failed(why) })
+    })
 }
 
 fn log_events(writer: Writer) -> Arc<dyn Sink> {
@@ -195,6 +214,12 @@ fn totals(summary: &Summary, prunes: bool) -> String {
     if summary.unrecorded > 0 {
         line += &format!("  not recorded {}", summary.unrecorded);
     }
+    if summary.left_running > 0 {
+        line += &format!("  left running {}", summary.left_running);
+    }
+    if summary.unknown > 0 {
+        line += &format!("  unknown {}", summary.unknown);
+    }
     line + "\n"
 }
 
@@ -202,7 +227,7 @@ struct Worker {
     setup: worker::Setup,
     /// Empty: all queues of the setup.
     queues: Vec<String>,
-    concurrency: Concurrency,
+    policy: Policy,
     handler: JobHandler,
     sink: Arc<dyn Sink>,
     writer: Writer,
@@ -212,27 +237,33 @@ struct Worker {
 struct Requests {
     /// Time of the last quit signal, and the number of quit signals so far.
     quit: Option<(Instant, u32)>,
-    suspend: bool,
+    /// When Ctrl-Z was pressed.
+    suspend: Option<Instant>,
+    /// Whether the shell has resumed the program before it could suspend itself.
+    is_resumed: bool,
     /// When to stop waiting for running jobs.
     deadline: Option<Instant>,
 }
 
 impl Worker {
-    async fn run(&self) -> Result<Summary, Failure> {
+    async fn run(&self) -> Result<Ending, Failure> {
         let mut signals = Signals::new()?;
         let mut summary = Summary::default();
         let mut was_suspended = false;
         loop {
             let (result, requests) = self.run_until_signal(&mut signals, was_suspended).await;
-            summary.add(&result.map_err(|error| match error {
+            let ending = result.map_err(|error| match error {
                 WorkerError::Queue(error) => Failure::of_opening(error, &self.setup.conninfo),
                 other => other.into(),
-            })?);
-            if !requests.suspend || requests.quit.is_some() {
-                return Ok(summary);
+            })?;
+            summary.add(&ending.summary);
+            if requests.suspend.is_none() || requests.quit.is_some() || ending.trouble.is_some() {
+                return Ok(Ending { summary, ..ending });
             }
             self.writer.flush();
-            signals.suspend().await?;
+            if !requests.is_resumed {
+                signals.suspend().await?;
+            }
             was_suspended = true;
         }
     }
@@ -241,7 +272,7 @@ impl Worker {
         &self,
         signals: &mut Signals,
         was_suspended: bool,
-    ) -> (Result<Summary, WorkerError>, Requests) {
+    ) -> (Result<Ending, WorkerError>, Requests) {
         let (stop, stopped) = Stop::new();
         let worker = self.run_with_retries(stopped, was_suspended);
         tokio::pin!(worker);
@@ -266,14 +297,8 @@ impl Worker {
         &self,
         mut stopped: watch::Receiver<bool>,
         was_suspended: bool,
-    ) -> Result<Summary, WorkerError> {
-        let scope = worker::Scope {
-            names: &self.queues,
-            concurrency: self.concurrency,
-            polls: !self.handler.handling.is_fallback_set,
-            on_streak: worker::OnStreak::Warn,
-            ..worker::Scope::default()
-        };
+    ) -> Result<Ending, WorkerError> {
+        let scope = worker::Scope { names: &self.queues, policy: self.policy, ..worker::Scope::default() };
         let mut backoff = Backoff::default();
         loop {
             let (setup, handler, sink) = (self.setup.clone(), self.handler.clone(), self.sink.clone());
@@ -287,7 +312,7 @@ impl Worker {
                     result => return result,
                 };
             if sampler::pause(&mut backoff, error.details(), self.sink.as_ref(), &mut stopped).await {
-                return Ok(Summary::default());
+                return Ok(Ending::default());
             }
         }
     }
@@ -313,16 +338,22 @@ impl Worker {
                 }
                 std::process::exit(130);
             }
-            (Request::Suspend, None) if !requests.suspend => match terminal::may_stop() {
+            (Request::Suspend, None) if requests.suspend.is_none() => match terminal::may_stop() {
                 Ok(()) => {
-                    (requests.suspend, requests.deadline) = (true, Some(now + SUSPEND_GRACE));
+                    requests.suspend = Some(now);
                     stop.stop();
                 }
                 Err(why) => {
                     self.writer.write(move || print_err(format_args!("pgwake: can't suspend: {why}")))
                 }
             },
-            (Request::Suspend | Request::Resume, _) => {}
+            (Request::Suspend, _) => {
+                requests.is_resumed = false;
+                if requests.suspend.is_some_and(|first| now >= first + SAME_REQUEST) {
+                    requests.deadline = Some(now);
+                }
+            }
+            (Request::Resume, _) => requests.is_resumed = requests.suspend.is_some(),
         }
     }
 }

@@ -193,7 +193,7 @@ pub struct Handling {
     pub job_timeout: Option<Duration>,
     /// Types of jobs to run. Empty: all.
     pub types: Vec<String>,
-    /// Queues to work on. Empty: the one that the dashboard shows, or all for `pgwake work`.
+    /// Queues to work on. Empty: the one that the dashboard shows, and `pgwake work` needs a name.
     pub queues: Vec<String>,
     /// Whether `concurrency` was set, even to its default value.
     pub is_concurrency_set: bool,

@@ -157,13 +157,13 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("worker", "command", "Program and arguments to run for each job, without a shell, as in [\"./job\", \"--flag\"].", handling.command, command, show),
     row!("worker", "handler", "\"exec\" runs the command. \"noop\" and \"simulate\" do no work and are for practice.\n# \"auto\" is the same as \"exec\" if there is a command.", handling.handler, handler, show_handler),
     row!("worker", "job_timeout", "Stop a command that takes longer, or \"off\". That's a failed attempt.", handling.job_timeout, limit, show_limit),
-    row!("worker", "queues", "Work only on these queues, as in [\"jobs\", \"billing\"].\n# Empty: the queue that the dashboard shows, or all queues for `pgwake work`.", handling.queues, words, show),
+    row!("worker", "queues", "Work only on these queues, as in [\"jobs\", \"billing\"].\n# Empty: the queue that the dashboard shows, and `pgwake work` needs --queue or --profile.", handling.queues, words, show),
     row!("worker", "types", "Run only jobs of these types, as in [\"mail\", \"pdf\"]. Empty: all types.", handling.types, words, show),
     row!("worker", "batch", "Jobs per claim.", worker.batch, jobs, show),
     Setting {
         section: "worker",
         key: "concurrency",
-        help: "Jobs that run at the same time. Until it's set, the dashboard runs one at a time on your own table.",
+        help: "Jobs that run at the same time. Until it's set, the jobs of your own table run one at a time.",
         set: |s, value| {
             s.worker.concurrency = jobs(value)?;
             s.handling.is_concurrency_set = true;

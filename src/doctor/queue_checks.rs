@@ -162,7 +162,9 @@ pub(super) async fn workers(session: &Session, queue: &Queue) -> Result<Check, E
     let alive: Vec<_> = rows.iter().filter(|w| w.is_alive(now)).collect();
     if alive.is_empty() {
         let text = "none alive: jobs wait, unless workers of other programs run them";
-        return Ok(Check::warn(CHECK, text).advice("start one with pgwake work"));
+        let name = crate::text::quote_shell(queue.name());
+        return Ok(Check::warn(CHECK, text)
+            .advice(format!("start one with pgwake work --queue {name} -- COMMAND")));
     }
     let others: Vec<&str> =
         alive.iter().filter(|w| !w.uses_sql() && w.version != VERSION).map(|w| w.name.as_str()).collect();

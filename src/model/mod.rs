@@ -29,9 +29,11 @@ mod values;
 mod workers;
 
 pub(crate) use actions::deed::{Deed, OwnDeed, Resumed};
+pub(crate) use actions::drain::{
+    AwaitedJobs, DrainProgress, DueType, DueTypes, FailedRuns, LeftOut, UnrecordedFailure,
+};
 #[doc(hidden)]
 pub use actions::drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
-pub(crate) use actions::drain::{DrainProgress, DueType, DueTypes, FailedRuns, LeftOut, UnrecordedFailure};
 #[doc(hidden)]
 pub use actions::{operation::*, table_reading::*};
 #[doc(hidden)]

@@ -238,7 +238,13 @@ fn worker(ui: Ui<'_>) -> Option<Vec<Piece>> {
             let on = names.map(|names| ui.piece(format!(" {names}"), Role::Text));
             return Some([state].into_iter().chain(on).collect());
         }
-        Embedded::Stopping => ("○ worker stopping", Role::Dim),
+        Embedded::Stopping => match &ui.app.world().awaited {
+            Some(awaited) => {
+                let text = format!("○ worker waits for {}", counted(awaited.jobs.jobs, "job"));
+                return Some(vec![ui.piece(text, Role::Text)]);
+            }
+            None => ("○ worker stopping", Role::Dim),
+        },
     };
     Some(vec![ui.piece(text, role)])
 }

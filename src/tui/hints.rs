@@ -168,7 +168,7 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
                 || matches!(app.list(), List::Types | List::Recurring | List::Causes)
         }
         Action::Table => is_guess(ui),
-        Action::Worker => app.live().worker.is_on() || can_work_here(app),
+        Action::Worker => app.live().worker.is_on() || app.live().awaited.is_some() || can_work_here(app),
         // The session of a problem's row is idle.
         Action::CancelQuery => app.list() == List::Sessions,
         Action::Job(JobAction::Release) if leads_with_both_keys(ui) => true,
@@ -207,7 +207,10 @@ fn belongs_in_bar(ui: Ui<'_>, action: Action) -> bool {
     };
     match action {
         Action::Worker => {
-            leads_with_both_keys(ui) || app.live().worker.is_on() || app.shows(Screen::Workers)
+            leads_with_both_keys(ui)
+                || app.live().worker.is_on()
+                || app.live().awaited.is_some()
+                || app.shows(Screen::Workers)
         }
         // The verdict has it.
         Action::Details => !app.shows(Screen::Overview),
@@ -254,6 +257,7 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         Action::Details if ui.app.list() == List::Causes => (binding.short, 1),
         Action::Queues => ("back to the fleet", 1),
         Action::Worker if ui.app.live().worker.is_on() => ("stop draining", 2),
+        Action::Worker if ui.app.live().awaited.is_some() => ("stop now", 2),
         Action::Pause if ui.app.selected_pause().is_some() => ("resume", binding.rank),
         _ => (binding.short, binding.rank),
     };

@@ -22,12 +22,14 @@
 //! * `changes`: notices a migration, a fail-over or a restore.
 //! * `row_lock`: holds jobs by row locks, on tables without leases.
 //! * `opening`: chooses the queues, before anything runs.
+//! * `policy`: the pace and the brake on an application's table.
 //! * `run`: the main loop, with its `sessions`, a `served_queue` for each queue, and its `shutdown`.
 
 mod changes;
 mod claiming;
 mod finishing;
 mod opening;
+mod policy;
 mod reporting;
 mod row_lock;
 mod run;
@@ -45,9 +47,10 @@ use tokio::try_join;
 
 pub(crate) use finishing::drain_tally::Tallies;
 pub(crate) use finishing::inflight::time_asleep;
-pub(crate) use finishing::streaks::OnStreak;
-pub(crate) use opening::{Concurrency, Scope};
+pub(crate) use opening::Scope;
 use opening::{Opened, announce, open};
+use policy::Concurrency;
+pub(crate) use policy::{Brake, Policy};
 pub use running::exec::{Exec, ExecError};
 use running::handler::AnyHandler;
 pub use running::handler::{Handler, HandlerError, Practice};
@@ -66,7 +69,7 @@ pub struct Setup {
     pub name: String,
     /// Connection to the database.
     pub conninfo: Conninfo,
-    /// The queues to work on. Empty: all queues with a built-in profile that exist in the database.
+    /// The queues to work on. There must be at least one.
     pub profiles: Vec<Profile>,
     /// Batch size, lease time, back-off and so on.
     pub settings: config::WorkerSettings,
@@ -94,6 +97,9 @@ pub struct Summary {
     /// Jobs that ran and lost their lease, and whose rows still said running at the end. Those that another worker
     /// has taken over don't count.
     pub left_running: u64,
+    /// Up to this many jobs may still be marked as running for this worker, and it couldn't find out which. That happens
+    /// if the answer to a claim gets lost.
+    pub unknown: u64,
     /// With [`Setup::until_empty`]: due jobs that are left, because PostgreSQL refuses their claim, the handler doesn't
     /// know their type, they have no attempt left, or the worker was stopped.
     /// `None` if they could not be counted.
@@ -111,7 +117,22 @@ impl Summary {
         self.given_back += later.given_back;
         self.unrecorded += later.unrecorded;
         self.left_running += later.left_running;
+        self.unknown += later.unknown;
         self.left = later.left;
+    }
+}
+
+/// How a worker that had started has ended.
+#[derive(Debug, Default)]
+pub(crate) struct Ending {
+    pub summary: Summary,
+    /// Why it has stopped by itself.
+    pub trouble: Option<WorkerError>,
+}
+
+impl Ending {
+    pub(crate) fn into_result(self) -> Result<Summary, WorkerError> {
+        self.trouble.map_or(Ok(self.summary), Err)
     }
 }
 
@@ -124,6 +145,9 @@ pub enum WorkerError {
     /// A queue is missing or doesn't fit its profile.
     #[error(transparent)]
     Queue(#[from] QueueError),
+    /// [`Setup::profiles`] is empty.
+    #[error("the worker has no queue: name one in Setup::profiles, as in vec![Profile::find(\"jobs\")?]")]
+    NoProfile,
     /// A handler that only pretends to work got a queue with real jobs.
     #[error(
         "queue {0} is not marked as scratch: this handler does no work and would mark real jobs as done; \
@@ -223,7 +247,7 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
 /// opens its own. Once it has started, the worker survives restarts of PostgreSQL and lost connections.
 ///
 /// # Errors
-/// At the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, only on a
+/// At the start: if the setup names no queue, if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, only on a
 /// hand-written table: if that no longer fits, if it refuses a result, or if a job fails and the profile doesn't say
 /// what becomes of it.
 pub async fn run(
@@ -233,7 +257,10 @@ pub async fn run(
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Summary, WorkerError> {
-    run_on(setup, Scope::default(), Arc::new(handler), listener, sink, stop).await
+    if setup.profiles.is_empty() {
+        return Err(WorkerError::NoProfile);
+    }
+    run_on(setup, Scope::default(), Arc::new(handler), listener, sink, stop).await?.into_result()
 }
 
 /// Says what a worker would do on the hand-written ones of these queues. Fails if it wouldn't start.
@@ -273,13 +300,13 @@ pub(crate) async fn run_on(
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
-) -> Result<Summary, WorkerError> {
+) -> Result<Ending, WorkerError> {
     let mut stopped = stop.clone();
     let session = tokio::select! {
         session = connect(&setup, &[]) => session?,
         _ = stopped.wait_for(|stop| *stop) => {
             sink.emit(Event::Worker(crate::model::WorkerEvent::Stopped { given_back: 0, trouble: None }));
-            return Ok(Summary::default());
+            return Ok(Ending::default());
         }
     };
     let changes = changes::catalog_check::CatalogCheck::before_opening(&session).await;
@@ -308,25 +335,23 @@ pub(crate) async fn run_on(
         }
     };
     let pruner = finishing::prune::Pruner::start(&setup, if scope.is_trial { &[] } else { &queues }, &sink);
-    let mut setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
-    if scope.concurrency == Concurrency::Nowhere && !reviews.is_empty() {
-        setup.settings.concurrency = 1;
-    }
+    let setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
     let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     run.trial = scope.is_trial.then(running::trial::Trial::default);
     run.changes = changes;
-    run.on_streak = scope.on_streak;
+    run.brake = scope.policy.brake;
+    let tallies = scope.tallies.cloned().unwrap_or_default();
     for served in &mut run.served {
-        served.poll =
-            (scope.polls && served.queue.profile().is_hand_written()).then(waking::poll::Poll::default);
+        if served.queue.profile().is_hand_written() {
+            served.is_serial = scope.policy.concurrency == Concurrency::Nowhere;
+            served.poll = scope.policy.polls.then(waking::poll::Poll::default);
+            served.tally = (scope.policy.brake == Brake::Drain).then(|| tallies.of(served.queue.name()));
+        }
         let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
         served.skipped = skipped.map(|job| job.id.clone()).collect();
         for runs in scope.streaks.iter().filter(|runs| runs.queue == served.queue.name()) {
             served.on_last_try.extend_from_slice(&runs.jobs);
             served.skipped.extend_from_slice(&runs.skipped);
-        }
-        if served.queue.profile().is_hand_written() {
-            served.tally = scope.tallies.map(|all| all.of(served.queue.name()));
         }
         served.skipped.sort_unstable();
         served.skipped.dedup();
@@ -334,7 +359,7 @@ pub(crate) async fn run_on(
         served.left_out = left_out.map(|left| left.job_type.clone()).collect();
     }
     run.heartbeat.report_locally(scope.local);
-    let summary = run.run().await;
-    let pruned = pruner.stop().await;
-    Ok(Summary { pruned, ..summary? })
+    let mut ending = run.run().await;
+    ending.summary.pruned = pruner.stop().await;
+    Ok(ending)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::finishing::drain_tally::Tallies;
-use super::finishing::streaks::OnStreak;
+use super::policy::{Concurrency, Policy};
 use super::running::handler::AnyHandler;
 use super::running::row_file;
 use super::{Setup, WorkerError, row_lock};
@@ -24,27 +24,14 @@ pub(crate) struct Scope<'a> {
     pub is_trial: bool,
     /// Where it reports if the database has no table for that.
     pub local: Option<&'a LocalReports>,
-    pub concurrency: Concurrency,
-    /// Whether it looks at a hand-written table every second, until it has heard a wake-up.
-    pub polls: bool,
+    pub policy: Policy,
     /// Jobs that it leaves alone.
     pub skipped: &'a [UnrecordedFailure],
     pub left_out: &'a [LeftOut],
-    pub on_streak: OnStreak,
     /// Earlier streaks. Each of their jobs gets one more try.
     pub streaks: &'a [FailedRuns],
-    /// Where it counts the results of hand-written tables for a dashboard.
+    /// What earlier workers of the same drain have recorded.
     pub tallies: Option<&'a Tallies>,
-}
-
-/// Where the setting `concurrency` counts on hand-written tables. Elsewhere, jobs run one at a time and keep their order.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Concurrency {
-    Nowhere,
-    #[default]
-    WithoutRowLocks,
-    /// A person has asked for it just now.
-    Everywhere,
 }
 
 pub(super) struct Opened {
@@ -56,7 +43,7 @@ pub(super) struct Opened {
 pub(super) async fn open(
     session: &Session,
     setup: &Setup,
-    Scope { names, is_trial, concurrency, .. }: Scope<'_>,
+    Scope { names, is_trial, policy: Policy { concurrency, .. }, .. }: Scope<'_>,
     handler: &dyn AnyHandler,
     sink: &dyn Sink,
 ) -> Result<Opened, WorkerError> {
@@ -65,8 +52,12 @@ pub(super) async fn open(
         let why = "not found; check queues in [worker] of the configuration file, and this role's rights";
         return Err(WorkerError::UnfitQueue(clean(name), why.to_owned()));
     }
-    if names.is_empty() && setup.profiles.iter().all(|p| p.optional) {
-        keep_default_queues(&mut queues);
+    // `--queue outbox` may also be the name of a library's queue.
+    if names.is_empty()
+        && setup.profiles.iter().all(|p| p.optional)
+        && queues.iter().any(|queue| queue.work_refusal().is_none())
+    {
+        queues.retain(|queue| queue.work_refusal().is_none());
     }
     if queues.is_empty() {
         return Err(QueueError::NoQueue(clean(&setup.conninfo.dbname)).into());
@@ -148,16 +139,6 @@ pub(super) fn announce(reviews: &[WorkReview], queues: usize, sink: &dyn Sink) {
     }
     if !reviews.is_empty() {
         say(false, WorkReview::UNKNOWN_RULES.to_owned());
-    }
-}
-
-/// Chooses among queues that nobody has named. Tables without `fencing` are served only if there are no others, so that
-/// saving a profile to watch one doesn't hand its jobs to a command that's meant for another queue.
-fn keep_default_queues(queues: &mut Vec<Queue>) {
-    if queues.iter().any(|queue| queue.profile().has_lease()) {
-        queues.retain(|queue| queue.profile().has_lease());
-    } else if queues.iter().any(|queue| queue.work_refusal().is_none()) {
-        queues.retain(|queue| queue.work_refusal().is_none());
     }
 }
 

@@ -20,8 +20,8 @@ use super::claiming::budget::Budget;
 use super::claiming::suspects::Suspects;
 use super::finishing::inflight::{InFlight, Key, time_asleep};
 use super::finishing::results::Deferrals;
-use super::finishing::streaks::OnStreak;
 use super::finishing::unfinished::Unfinished;
+use super::policy::Brake;
 use super::reporting::heartbeat::{Heartbeat, read_paused};
 use super::reporting::stats::Pace;
 use super::row_lock::Interruption;
@@ -31,7 +31,7 @@ use super::served_queue::ServedQueue;
 use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::waking::debounce::Debounce;
 use super::waking::listening::Listening;
-use super::{Setup, Summary, WorkerError};
+use super::{Ending, Setup, WorkerError};
 use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
 use crate::postgres::{Listener, Session};
 use crate::queue::Queue;
@@ -79,7 +79,7 @@ pub(super) struct Run {
     /// If it runs only one job.
     pub(super) trial: Option<Trial>,
     pub(super) changes: CatalogCheck,
-    pub(super) on_streak: OnStreak,
+    pub(super) brake: Brake,
     trouble: Option<Trouble>,
 }
 
@@ -134,19 +134,20 @@ impl Run {
             asleep: time_asleep(),
             trial: None,
             changes: CatalogCheck::default(),
-            on_streak: OnStreak::default(),
+            brake: Brake::default(),
             trouble: None,
         }
     }
 
-    pub(super) async fn run(mut self) -> Result<Summary, WorkerError> {
+    pub(super) async fn run(mut self) -> Ending {
         let drained = AssertUnwindSafe(self.work()).catch_unwind().await;
         // Shut down even after a panic, because handlers are still running and leases are still held.
         let mut summary = self.shut_down().await;
         if let Err(panic) = drained {
             resume_unwind(panic);
         }
-        summary.left_running = self.name_jobs_left_running().await;
+        self.check_lost_jobs(&mut summary).await;
+        summary.unknown += self.count_jobs_of_lost_claims().await;
         if self.setup.until_empty {
             summary.left = self.count_left(summary.unrecorded).await;
         }
@@ -161,20 +162,29 @@ impl Run {
             self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
-        let Some(Trouble { queue, why, failure }) = self.trouble.take() else { return Ok(summary) };
+        let done = summary.done.unsigned_abs();
+        let trouble = self.trouble.take().map(|trouble| self.report_trouble(trouble, done));
+        Ending { summary, trouble }
+    }
+
+    fn report_trouble(&self, Trouble { queue, mut why, failure }: Trouble, done: u64) -> WorkerError {
         // After a refused result, another try would run that job twice.
         if let Some(mut failure) = failure.filter(|_| self.unfinished.refused_jobs() == 0) {
             self.complete_stop(queue, &mut failure);
+            if let DrainEvent::KeepsFailing(runs) = &failure {
+                for effect in [runs.about_failed_for_good(), runs.about_attempts()].into_iter().flatten() {
+                    why += &format!("; {effect}");
+                }
+            }
             self.sink.emit(Event::Table(TableEvent::Drain(failure)));
         }
-        let served = &self.served[queue];
-        let done = counted(served.stats.counters.jobs_done.unsigned_abs(), "done job");
         let why = format!(
-            "the worker stopped after {done}, because {}{}",
+            "the worker stopped after {}, because {}{}",
+            counted(done, "done job"),
             crate::text::clean(&why),
             self.unfinished.about_refused()
         );
-        Err(WorkerError::UnfitQueue(served.queue.name().to_owned(), why))
+        WorkerError::UnfitQueue(self.served[queue].queue.name().to_owned(), why)
     }
 
     /// Makes the worker stop in an orderly way, and end with an error.
@@ -331,7 +341,7 @@ impl Run {
             Outcome::Claimed(sent, took, outcome) => self.claim_answered(id, sent, took, *outcome),
             Outcome::NextDueChecked(check, earliest) => self.next_due_checked(id, &check, earliest),
             Outcome::HistoryRead(point) => self.history_read(point),
-            Outcome::ClaimUndone(queue, jobs) => self.claim_undone(queue, jobs),
+            Outcome::ClaimUndone(undone) => self.claim_undone(undone),
             Outcome::PayloadFetched(key, token, payload, session) => {
                 self.sessions.for_payloads = session;
                 self.payload_fetched(key, &token, payload);

@@ -87,7 +87,9 @@ pub(super) struct ServedQueue {
     /// Jobs that are skipped if they fail once more.
     pub on_last_try: Vec<String>,
     pub streaks: Streaks,
-    /// Only in a dashboard's drain.
+    /// Whether its jobs run one at a time, whatever `concurrency` is.
+    pub is_serial: bool,
+    /// Only in a drain.
     pub tally: Option<DrainTally>,
     /// Types that a person wants left alone.
     pub left_out: Vec<String>,
@@ -131,6 +133,7 @@ impl ServedQueue {
             skipped: Vec::new(),
             on_last_try: Vec::new(),
             streaks: Streaks::default(),
+            is_serial: false,
             tally: None,
             left_out: Vec::new(),
             obstacle: None,

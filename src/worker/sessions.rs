@@ -224,6 +224,14 @@ impl Answers {
     }
 }
 
+/// The end of the attempts to give back the jobs of a claim whose response was lost.
+pub(super) struct UndoneClaim {
+    pub queue: usize,
+    pub token: String,
+    /// `None` if the server couldn't be asked.
+    pub given_back: Option<u64>,
+}
+
 pub(super) enum Outcome {
     Connected(Result<Session, Error>),
     SessionEnded(Error),
@@ -233,7 +241,7 @@ pub(super) enum Outcome {
     Claimed(SentClaim, Duration, Box<Result<Taken, Error>>),
     NextDueChecked(NextDueCheck, Result<NextDue, Error>),
     /// A lost claim was undone. Holds the queue's index and the number of jobs given back.
-    ClaimUndone(usize, u64),
+    ClaimUndone(UndoneClaim),
     /// Holds the job, its token, its payload (`None` if the lease is lost), and the session to reuse.
     PayloadFetched(Key, String, Result<Option<Fetched>, HandlerError>, Option<Session>),
     HistoryRead(HistoryPoint),

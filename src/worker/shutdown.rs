@@ -9,10 +9,10 @@ use super::finishing::inflight::{RETRY_PAUSE, Stage};
 use super::finishing::unfinished::name;
 use super::run::Run;
 use super::sessions::stop_patience;
-use crate::model::WorkerEvent;
+use crate::model::{AwaitedJobs, DrainEvent, Event, TableEvent, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Giveback};
-use crate::text::counted;
+use crate::text::{counted, time_text};
 
 /// How many times shutdown tries to give back unfinished jobs whose rows other sessions have locked.
 const TRIES: usize = 5;
@@ -29,6 +29,7 @@ impl Run {
         let ended = (0..self.served.len()).flat_map(|at| self.inflight.in_queue(at));
         let mut ended: Vec<String> =
             ended.filter(|(_, job)| job.stage.has_ended()).map(|(id, _)| id.to_owned()).collect();
+        let kept_results = ended.len();
         ended.extend_from_slice(self.unfinished.given_back());
         if !ended.is_empty() {
             self.note(
@@ -46,7 +47,10 @@ impl Run {
             local.set(Vec::new());
         }
         self.emit(WorkerEvent::Stopped { given_back, trouble: None });
-        let mut summary = Summary { given_back, unrecorded, ..Summary::default() };
+        // A drain can't leave the jobs that it couldn't give back to a next worker.
+        let kept = self.inflight.len().saturating_sub(kept_results) as u64;
+        let unknown = if self.setup.until_empty || self.inflight.has_endless_lease() { kept } else { 0 };
+        let mut summary = Summary { given_back, unrecorded, unknown, ..Summary::default() };
         for served in &self.served {
             let c = &served.stats.counters;
             summary.done += c.jobs_done;
@@ -63,7 +67,9 @@ impl Run {
         let grace = self.setup.settings.grace;
         let mut end = Instant::now() + grace;
         let mut given_back = 0;
-        self.stop.mark_unchanged();
+        // A worker that stops by itself hasn't been asked yet.
+        let mut was_asked = *self.stop.borrow_and_update();
+        let mut awaited = 0;
         loop {
             let now = Instant::now();
             self.sessions.connect_missing(&self.setup, now);
@@ -84,7 +90,10 @@ impl Run {
                 self.undo_claims();
             }
             if self.stop.has_changed().is_ok_and(|again| again) {
-                end = Instant::now();
+                self.stop.mark_unchanged();
+                if std::mem::replace(&mut was_asked, true) {
+                    end = Instant::now();
+                }
             }
             let left = end.saturating_duration_since(Instant::now());
             // A claim in flight may still return jobs, which must be given back, too.
@@ -95,8 +104,26 @@ impl Run {
             if is_idle || left.is_zero() {
                 return given_back;
             }
+            if self.tasks.len() != awaited {
+                self.report_awaited(left, awaited == 0);
+                awaited = self.tasks.len();
+            }
             self.wait_for_end(left.min(RETRY_PAUSE)).await;
         }
+    }
+
+    /// Says which jobs the worker waits for. The log gets that only once.
+    fn report_awaited(&self, left: Duration, is_first: bool) {
+        let jobs = (0..self.served.len()).flat_map(|at| self.inflight.in_queue(at));
+        let running = jobs.filter(|(_, job)| matches!(job.stage, Stage::Running(_))).map(|(id, _)| id);
+        let Some(first) = running.min_by(|a, b| queue::compare_ids(a, b)) else { return };
+        let left_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
+        let awaited = AwaitedJobs { jobs: self.tasks.len() as u64, first: first.to_owned(), left_ms };
+        if is_first {
+            let grace = time_text(self.setup.settings.grace);
+            self.note(false, format!("stopping: waiting up to {grace} for {}", awaited.name()));
+        }
+        self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Waits(awaited))));
     }
 
     /// Records finished jobs, because they would run again if they were given back.

@@ -1,4 +1,5 @@
-//! `w` on a hand-written table.
+//! `w` and `pgwake work` on a hand-written table.
 
 mod dashboard;
+mod one_policy;
 mod stops;

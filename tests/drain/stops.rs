@@ -6,7 +6,7 @@ use crate::support::drain_scene::{COLUMNS, Scene};
 use crate::support::{DEADLINE, wait_until};
 
 /// The rows have the types t1, t2 and t0 in turn. `more` continues the profile.
-async fn outbox(rows: u32, more: &str) -> Scene {
+pub async fn outbox(rows: u32, more: &str) -> Scene {
     let scene = Scene::with_rows(rows).await;
     scene
         .sql(
@@ -21,12 +21,12 @@ async fn outbox(rows: u32, more: &str) -> Scene {
     scene
 }
 
-const BY_MARKER: &str =
+pub const BY_MARKER: &str =
     "hold = 'marker'\ncolumns.locked_at = 'locked_at'\ncolumns.failed_at = 'failed_at'\nattempt_limit = 9";
-const IN_ORDER: &str = "hold = 'row-lock'\ncolumns.failed_at = 'failed_at'\nattempt_limit = 9";
+pub const IN_ORDER: &str = "hold = 'row-lock'\ncolumns.failed_at = 'failed_at'\nattempt_limit = 9";
 
 /// Starts on all jobs. A job fails unless the shell's `condition` holds.
-fn drain(scene: &Scene, backoff: &str, condition: &str) -> Screen {
+pub fn drain(scene: &Scene, backoff: &str, condition: &str) -> Screen {
     drain_with(scene, &format!("backoff = '{backoff}'"), condition)
 }
 
@@ -63,7 +63,7 @@ async fn one_broken_type_of_three_stops_the_drain_and_can_be_left_out() {
     answer(&mut screen, &[("l leave this type out", "l")]);
     until_unsent(&scene, "3 6 9 12 15 18 21").await;
     assert_eq!(scene.text("select sum(attempts) from outbox where topic = 't0'").await, "5");
-    screen.wait_for("14 done, 5 failed · 7 jobs skipped: w twice tries them again");
+    screen.wait_for("14 done, 5 failed · 7 jobs skipped: a new drain tries them again");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -127,10 +127,10 @@ async fn a_stop_for_an_unknown_limit_leads_to_its_question_which_takes_for_ever(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pgwake_work_warns_once_and_rows_at_the_limit_are_not_to_be_retried() {
+async fn rows_at_the_limit_are_not_to_be_retried() {
     let scene = outbox(20, "hold = 'row-lock'\nattempt_limit = 1\ncolumns.started_at = 'locked_at'").await;
-    let said = scene.drain("exit 1").ends_with(3, "20 due jobs are left").await;
-    assert_eq!((scene.ran().len(), said.matches("in a row have failed").count()), (20, 1), "{said}");
+    scene.sql("update outbox set attempts = 1, error = 'exit status 1' where id > 4").await;
+    scene.drain("exit 1").ends_with(3, "20 due jobs are left").await;
 
     scene.sql("update outbox set locked_at = now()").await;
     let profile = scene.file("profile.toml");

@@ -86,7 +86,19 @@ impl Stage {
 
     fn worker(&mut self, name: &str, lease: &str) {
         let conninfo = self.conninfo();
-        let args = ["work", "--handler", "simulate", "--budget", "off", "--name", name, "--lease", lease];
+        let args = [
+            "work",
+            "--queue",
+            "jobs",
+            "--handler",
+            "simulate",
+            "--budget",
+            "off",
+            "--name",
+            name,
+            "--lease",
+            lease,
+        ];
         let child = pgwake().args(args).arg(conninfo).stdout(Stdio::null()).spawn().unwrap();
         self.workers.push(child);
     }

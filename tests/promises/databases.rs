@@ -199,7 +199,7 @@ async fn a_saved_profile_keeps_its_order_and_what_a_retry_writes() {
     let retried = "select (state, attempts) from email_tasks where id = 2";
     assert_eq!(ask(&client, retried).await.unwrap(), "(new,0)", "it had 3 attempts");
     let payloads = tempfile::NamedTempFile::new().unwrap();
-    let work = format!("work --until-empty --concurrency 1 -- tee -a {}", payloads.path().display());
+    let work = format!("work --queue email_tasks --until-empty -- tee -a {}", payloads.path().display());
     succeed(&saved.db, &format!("--config {} {work}", saved.config));
     assert_eq!(sent_mails(&client).await, [1, 2, 3, 6, 9, 10]);
     let payloads = std::fs::read_to_string(&payloads).unwrap();
@@ -210,7 +210,9 @@ async fn a_saved_profile_keeps_its_order_and_what_a_retry_writes() {
 async fn a_profile_saved_in_the_dashboard_opens_its_table() {
     let saved = open_saved_profile("7fc8fe51").await;
     // pgwake refuses these commands for a guessed table.
-    for command in ["job release 5 --yes", "job retry 2 --yes", "work --until-empty -- true"] {
+    for command in
+        ["job release 5 --yes", "job retry 2 --yes", "work --queue email_tasks --until-empty -- true"]
+    {
         succeed(&saved.db, &format!("--config {} {command}", saved.config));
     }
     assert_eq!(sent_mails(&saved.db.connect().await).await, [1, 2, 3, 5, 6, 9, 10]);

@@ -94,7 +94,7 @@ pub(super) const TOPICS: &[Topic] = &[
     ], &[]),
     topic("enqueue", &[Example("enqueue mail '{\"to\":7}' -d shop", "Add a job of the type mail")], &[]),
     topic("work", &[
-        Example("work shop --handler exec -- ./run-job", "Run a program for each job"),
+        Example("work shop --queue jobs -- ./run-job", "Run a program for each job"),
     ], &[]),
     topic("config", &[
         Example("config", "Print the settings in force"),

@@ -9,12 +9,13 @@ use std::time::Duration;
 use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 use super::last_action::LastAction;
 use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::cli::work::REPEAT_STOP;
+use crate::cli::worker_status::WorkerStatus;
 use crate::config::WorkerSettings;
 use crate::demo::Demo;
 use crate::model::{
@@ -26,10 +27,7 @@ use crate::postgres::Listener;
 use crate::queue::profile::Profile;
 use crate::queue::{LocalReports, QueueError};
 use crate::sampler::Shown;
-use crate::worker::{self, Concurrency, Exec, Stop};
-
-/// How long running jobs may take when the worker stops. Short, because the user is waiting.
-const GRACE: Duration = Duration::from_secs(1);
+use crate::worker::{self, Brake, Ending, Policy, Stop};
 
 pub(super) struct IntentRunner {
     pub operator: Operator,
@@ -80,13 +78,6 @@ pub(super) struct WorkerParts {
     pub reports: LocalReports,
 }
 
-/// What a dashboard that quits needs to know about its worker.
-#[derive(Default)]
-pub(in crate::cli) struct WorkerStatus {
-    pub is_running: AtomicBool,
-    pub commands: parking_lot::Mutex<Option<Exec>>,
-}
-
 struct RunningWorker {
     stop: Stop,
     task: JoinHandle<()>,
@@ -94,14 +85,9 @@ struct RunningWorker {
 }
 
 impl RunningWorker {
-    /// Stops the worker, and ends its configured grace time after [`GRACE`].
-    async fn stop(mut self) {
-        let mut pause = GRACE;
+    async fn stop(self) {
         self.stop.stop();
-        while timeout(pause, &mut self.task).await.is_err() {
-            self.stop.stop();
-            pause = REPEAT_STOP;
-        }
+        let _ = self.task.await;
     }
 }
 
@@ -135,6 +121,7 @@ impl IntentRunner {
         let refusals = worker.sink.clone();
         let reports = worker.parts.reports.clone();
         let listener = worker.listener.clone();
+        let status = worker.parts.status.clone();
         listener.gather_wakeups(!always_watch);
         let dispatch = async move {
             while let Some(intent) = intents.recv().await {
@@ -142,6 +129,11 @@ impl IntentRunner {
                     Intent::Quit => break,
                     Intent::Stop => {
                         stop_current.stop();
+                        continue;
+                    }
+                    // It mustn't wait behind the stop that it cuts short.
+                    Intent::EndGrace => {
+                        status.hurry();
                         continue;
                     }
                     Intent::Pace { interval_ms } => {
@@ -375,26 +367,14 @@ impl EmbeddedWorker {
             }
             _ => self.parts.profiles.borrow().clone(),
         };
-        let concurrency = self.concurrency(queues, &handler, &mut setup.settings);
-        let scope = worker::Scope { names: queues, concurrency, ..worker::Scope::default() };
+        let policy = self.policy(queues, &handler, &mut setup.settings);
+        let scope = worker::Scope { names: queues, policy, ..worker::Scope::default() };
         worker::review(&setup, scope, &handler).await.map_err(|error| error.to_string())
     }
 
-    /// Puts a person's choice for these queues into the settings.
-    fn concurrency(
-        &self,
-        queues: &[String],
-        handler: &JobHandler,
-        settings: &mut WorkerSettings,
-    ) -> Concurrency {
-        match queues.first().and_then(|queue| self.jobs_at_once.lock().get(queue).copied()) {
-            None if handler.handling.is_concurrency_set => Concurrency::WithoutRowLocks,
-            None | Some(1) => Concurrency::Nowhere,
-            Some(jobs) => {
-                settings.concurrency = jobs;
-                Concurrency::Everywhere
-            }
-        }
+    fn policy(&self, queues: &[String], handler: &JobHandler, settings: &mut WorkerSettings) -> Policy {
+        let jobs_at_once = queues.first().and_then(|queue| self.jobs_at_once.lock().get(queue).copied());
+        Policy::of_guest(Brake::Drain, &handler.handling, jobs_at_once, settings)
     }
 
     async fn start(&self, queues: Vec<String>, is_trial: bool) {
@@ -425,12 +405,13 @@ impl EmbeddedWorker {
         let (stop, stopped) = Stop::new();
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
         let (status, reports) = (self.parts.status.clone(), self.parts.reports.clone());
-        status.is_running.store(true, Ordering::Relaxed);
-        let concurrency = self.concurrency(&queues, &handler, &mut setup.settings);
+        status.set_started(setup.settings.grace);
+        let policy = self.policy(&queues, &handler, &mut setup.settings);
         let skipped = self.skipped.lock().clone();
         let streaks = self.streaks.lock().clone();
         let left_out = self.left_out.lock().clone();
         let tallies = self.tallies.clone();
+        let stop_at_once = stop.clone();
         let task = tokio::spawn(async move {
             let scope = worker::Scope {
                 names: &queues,
@@ -438,16 +419,25 @@ impl EmbeddedWorker {
                 local: Some(&reports),
                 skipped: &skipped,
                 left_out: &left_out,
-                on_streak: worker::OnStreak::Stop,
                 streaks: &streaks,
                 tallies: Some(&tallies),
-                polls: !handler.handling.is_fallback_set,
-                concurrency,
+                policy,
             };
-            let ended =
-                worker::run_on(setup, scope, Arc::new(handler), listener, sink.clone(), stopped).await;
-            status.is_running.store(false, Ordering::Relaxed);
-            if let Err(error) = ended {
+            let work = worker::run_on(setup, scope, Arc::new(handler), listener, sink.clone(), stopped);
+            let end_grace = async {
+                status.until_hurried().await;
+                loop {
+                    stop_at_once.stop();
+                    sleep(REPEAT_STOP).await;
+                }
+            };
+            // The panic hook has reported a panic already.
+            let ended = tokio::select! {
+                ended = AssertUnwindSafe(work).catch_unwind() => ended,
+                never = end_grace => never,
+            };
+            status.set_stopped();
+            if let Ok(Err(error)) = ended.map(|ended| ended.and_then(Ending::into_result)) {
                 let trouble = Some(error.to_string());
                 sink.emit(Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));
             }

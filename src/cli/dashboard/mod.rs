@@ -8,7 +8,6 @@ mod table_guide;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc as std_mpsc};
 use std::time::Instant;
 
@@ -17,11 +16,13 @@ use tokio::sync::{mpsc, watch};
 
 use super::handler::{JobHandler, configured_queues};
 use super::options::settings;
-use super::screen::event_loop::{self, Appearance, Pause, ScreenError, ScreenOptions, WORKER_END};
+use super::screen::event_loop::{self, Appearance, Pause, ScreenError, ScreenOptions};
 use super::screen::source::{Live, Source};
 use super::shell_line::words_of;
+use super::signals::Signals;
 use super::watch::Waits;
-use super::{Connect, Failure, Options, Outcome, print_err, runtime};
+use super::worker_status::WorkerStatus;
+use super::{Connect, Failure, Options, Outcome, runtime};
 use crate::config;
 use crate::diagnosis::FleetView;
 use crate::model::Sink;
@@ -29,7 +30,6 @@ use crate::operations::operator_name;
 use crate::sampler::{self, EventBuffer};
 use crate::tui::state::{self, App};
 use crate::worker;
-use intents::WorkerStatus;
 use last_action::LastAction;
 use network::{NETWORK_END, Network, Opened, ScreenEnds};
 
@@ -47,7 +47,8 @@ pub struct DashboardArgs {
     /// Handler of the embedded worker [default: as in the configuration file]. exec runs a command.
     #[arg(long, value_name = "HANDLER")]
     pub handler: Option<config::HandlerKind>,
-    /// Command that the embedded worker runs for each job, as in a shell [default: as in the configuration file].
+    /// Command that the embedded worker runs for each job, as in a shell. The job fails if one part of the line does
+    /// [default: as in the configuration file].
     #[arg(long, value_name = "COMMAND")]
     pub command: Option<String>,
     /// Queue for the embedded worker. Repeat it for several [default: as in the configuration file, or the one shown].
@@ -190,7 +191,7 @@ pub(super) fn show(
     let (done, ended) = std_mpsc::channel::<()>();
     let worker = Arc::<WorkerStatus>::default();
     let (requests, pauses) = mpsc::unbounded_channel();
-    options.pause = Some(Pause { requests });
+    options.pause = Some(Pause { requests, worker: worker.clone() });
     let events = opened.events.clone();
     // Create the file only after connecting: a trust prompt reruns the command, and the file must not exist then.
     let recorder =
@@ -218,6 +219,13 @@ pub(super) fn show(
     let table = if app.goes_back() { fleet } else { None };
     last_action.close(table.as_ref().map(|table| table.events.clone()));
     let _ = leave.send(true);
+    if worker.is_running() {
+        runtime()?.block_on(async {
+            let mut signals = Signals::new()?;
+            worker.wait_for_stop(worker.until_stopped(), &mut signals).await;
+            Ok::<_, Failure>(())
+        })?;
+    }
     match table {
         // The table of a fleet doesn't wait for the network.
         Some(table) => table.actions.push(last_action),
@@ -225,11 +233,6 @@ pub(super) fn show(
             let _ = ended.recv_timeout(NETWORK_END);
             last_action.report();
         }
-    }
-    if worker.is_running.load(Ordering::Relaxed) {
-        // A job is given back only after its command has exited, and the server may be slow.
-        print_err("pgwake: waiting for the worker to stop");
-        let _ = ended.recv_timeout(WORKER_END);
     }
     if let Some(commands) = worker.commands.lock().as_ref() {
         commands.kill_all();

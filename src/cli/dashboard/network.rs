@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
 
-use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts, WorkerStatus, recount};
+use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts, recount};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use crate::cli::handler::{HandlerSource, JobHandler};
@@ -17,6 +17,7 @@ use crate::cli::options::hints;
 use crate::cli::runtime::end_runtime;
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::cli::watch::{Start, Started, Waits};
+use crate::cli::worker_status::WorkerStatus;
 use crate::cli::{Failure, Options, first_contact, runtime};
 use crate::config;
 use crate::demo::Demo;

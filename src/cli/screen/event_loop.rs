@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use chrono::Local;
 use clap::Args;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::timeout;
 
 use super::keepsakes::{self, Saving};
 use super::source::{Live, Recorder, Source};
 use crate::cli::signals::{Request, Signals};
+use crate::cli::worker_status::WorkerStatus;
 use crate::config::{Keymap, Settings};
 use crate::diagnosis::FleetView;
 use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
@@ -36,16 +36,13 @@ pub struct Appearance {
     pub mouse: bool,
 }
 
-/// The longest wait for the embedded worker before the program exits or is suspended. The worker's own limits are
-/// shorter, unless its grace time is long and the server doesn't answer.
-pub(in crate::cli) const WORKER_END: Duration = Duration::from_secs(20);
-
 /// `Some` asks the network thread to pause, and to confirm through the sender once paused. `None` resumes it.
 pub(in crate::cli) type SuspendRequest = Option<oneshot::Sender<()>>;
 
 /// Pauses the network thread while the program is suspended. Pausing closes sessions that nobody would read from.
 pub struct Pause {
     pub(in crate::cli) requests: mpsc::UnboundedSender<SuspendRequest>,
+    pub(in crate::cli) worker: Arc<WorkerStatus>,
 }
 
 /// Minimum time between two rings of the bell.
@@ -149,6 +146,7 @@ pub(in crate::cli) async fn show_app(
         zones: tui::Zones::default(),
         own_intents: Vec::new(),
         saving: Saving::default(),
+        must_quit: false,
     };
     for text in &options.notes {
         event_loop
@@ -223,6 +221,8 @@ struct EventLoop<'a> {
     /// Intents that the loop itself carries out.
     own_intents: Vec<Intent>,
     saving: Saving,
+    /// Whether a signal has asked for that while the program was being suspended.
+    must_quit: bool,
 }
 
 impl EventLoop<'_> {
@@ -271,7 +271,7 @@ impl EventLoop<'_> {
                 }
             }
             self.carry_out_own_intents(guard, signals).await?;
-            if self.app.is_quitting() {
+            if self.app.is_quitting() || self.must_quit {
                 return Ok(());
             }
         }
@@ -345,18 +345,21 @@ impl EventLoop<'_> {
         }
     }
 
-    /// Pauses the network thread, gives the terminal back to the shell, and suspends the program until SIGCONT.
+    /// Gives the terminal back to the shell, pauses the network thread, and suspends the program until SIGCONT.
     async fn suspend(&mut self, guard: &mut Guard, signals: &mut Signals) -> io::Result<()> {
         if let Err(why) = terminal::may_stop() {
             self.add_refusal("suspend", why);
             return Ok(());
         }
-        if let Some(Pause { requests }) = &self.pause {
+        guard.give_back();
+        if let Some(Pause { requests, worker }) = &self.pause {
             let (begun, paused) = oneshot::channel();
             let _ = requests.send(Some(begun));
-            let _ = timeout(WORKER_END, paused).await;
+            self.must_quit = worker.wait_for_stop(paused, signals).await;
         }
-        guard.give_back();
+        if self.must_quit {
+            return Ok(());
+        }
         signals.suspend().await
     }
 

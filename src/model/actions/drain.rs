@@ -153,6 +153,41 @@ impl FailedRuns {
             Some(name) => format!("{} runs of {name} in a row have failed", Self::IN_A_ROW),
         }
     }
+
+    /// `3 jobs have failed for good`.
+    pub(crate) fn about_failed_for_good(&self) -> Option<String> {
+        match self.failed_for_good {
+            0 => None,
+            1 => Some("1 job has failed for good".to_owned()),
+            jobs => Some(format!("{jobs} jobs have failed for good")),
+        }
+    }
+
+    /// `that used attempts of jobs 7, 8`.
+    pub(crate) fn about_attempts(&self) -> Option<String> {
+        let jobs = if self.jobs.len() == 1 { "job" } else { "jobs" };
+        (!self.jobs.is_empty()).then(|| format!("that used attempts of {jobs} {}", self.jobs.join(", ")))
+    }
+}
+
+/// The jobs that still run while a worker stops.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AwaitedJobs {
+    pub jobs: u64,
+    /// The lowest id, as it's stored.
+    pub first: String,
+    /// The rest of the grace time.
+    pub left_ms: u64,
+}
+
+impl AwaitedJobs {
+    /// `job 7`, or `job 7 and 2 more`.
+    pub(crate) fn name(&self) -> String {
+        match self.jobs {
+            0 | 1 => format!("job {}", self.first),
+            jobs => format!("job {} and {} more", self.first, jobs - 1),
+        }
+    }
 }
 
 /// What a drain has recorded in one queue since its first step.
@@ -185,4 +220,6 @@ pub enum DrainEvent {
     /// The worker stops, because the profile doesn't say when a job has failed for good.
     FailedWithoutRule(FailedRuns),
     Progress(DrainProgress),
+    /// The worker is stopping, and lets these jobs finish.
+    Waits(AwaitedJobs),
 }

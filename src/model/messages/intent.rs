@@ -56,6 +56,8 @@ pub enum Intent {
     Worker {
         on: bool,
     },
+    /// That worker is stopping. End its running jobs now, and give them back.
+    EndGrace,
     Jobs {
         queue: String,
         query: JobQuery,

@@ -1,10 +1,12 @@
 //! What the verdict says while the dashboard's own worker drains the shown queue. It changes no level.
 
+use std::time::Duration;
+
 use crate::config::keys::Action;
 use crate::diagnosis::views::statements;
 use crate::diagnosis::{Diagnosis, Problem};
 use crate::model::{DrainProgress, Embedded};
-use crate::text::{clean, count, counted};
+use crate::text::{clean, count, counted, time_text};
 use crate::tui::Ui;
 
 /// A backlog also shrinks if its jobs fail, so a drain isn't called "catching up".
@@ -21,6 +23,12 @@ pub(super) fn title_of_row(ui: Ui<'_>, row: &Problem) -> Option<&'static str> {
 
 /// The most important comes first, because the others may not fit.
 pub(super) fn notes(ui: Ui<'_>, verdict: &Diagnosis) -> Vec<String> {
+    if let Some(awaited) = &ui.app.world().awaited {
+        let left = awaited.until.saturating_sub(ui.app.shown_now(ui.now).mono).as_secs_f64().ceil();
+        let key = ui.app.keys().key_text(Action::Worker);
+        let (left, jobs) = (time_text(Duration::from_secs_f64(left)), clean(&awaited.jobs.name()));
+        return vec![format!("stopping: waiting up to {left} for {jobs} · {key} ends the wait")];
+    }
     if !is_draining(ui) {
         return Vec::new();
     }
@@ -42,7 +50,7 @@ fn progress<'a>(ui: Ui<'a>) -> Option<&'a DrainProgress> {
     ui.app.world().drains.get(&ui.app.queue()?.name).filter(|_| is_draining(ui))
 }
 
-/// `30 done, 7 failed (2 for good) · 5 jobs skipped: w twice tries them again`.
+/// `30 done, 7 failed (2 for good) · 5 jobs skipped: a new drain tries them again`.
 fn describe(ui: Ui<'_>, progress: &DrainProgress) -> String {
     let mut text = format!("{} done, {} failed", count(progress.done), count(progress.failed));
     if progress.failed_for_good > 0 && progress.failed_for_good == progress.failed {
@@ -52,9 +60,8 @@ fn describe(ui: Ui<'_>, progress: &DrainProgress) -> String {
     }
     let skipped = skipped_jobs(ui, progress);
     if skipped > 0 {
-        let (key, them) =
-            (ui.app.keys().key_text(Action::Worker), if skipped == 1 { "it" } else { "them" });
-        text += &format!(" · {} skipped: {key} twice tries {them} again", counted(skipped, "job"));
+        let them = if skipped == 1 { "it" } else { "them" };
+        text += &format!(" · {} skipped: a new drain tries {them} again", counted(skipped, "job"));
     }
     text
 }

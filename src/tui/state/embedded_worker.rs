@@ -75,6 +75,9 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
         app.world.worker = Embedded::Stopping;
         return Some(Intent::Worker { on: false });
     }
+    if app.world.awaited.is_some() {
+        return Some(Intent::EndGrace);
+    }
     // A worker that has stopped by itself may lack what a failure needs.
     let has_failed = matches!(app.world.worker, Embedded::Off { trouble: Some(_) });
     let need = if has_failed { WriteNeed::Failures } else { WriteNeed::Work };

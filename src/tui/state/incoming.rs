@@ -31,7 +31,10 @@ pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
             world.drains.clear();
             world.worker = Embedded::Running { name, queues: world.worker_queues.clone() };
         }
-        WorkerEvent::Stopped { trouble, .. } => world.worker = Embedded::Off { trouble },
+        WorkerEvent::Stopped { trouble, .. } => {
+            world.awaited = None;
+            world.worker = Embedded::Off { trouble };
+        }
         _ => {}
     }
 }

@@ -61,6 +61,13 @@ impl QueueState {
     }
 }
 
+#[derive(Clone, Debug)]
+pub(crate) struct Awaited {
+    pub jobs: crate::model::AwaitedJobs,
+    /// When the grace time ends (monotonic).
+    pub until: Duration,
+}
+
 /// Everything that the screens show. The fields of the watch read like its own. Freezing the screen clones it.
 #[derive(Clone, Debug, Default)]
 pub struct World {
@@ -72,6 +79,8 @@ pub struct World {
     pub(super) is_worker_on_trial: bool,
     /// What the running worker has recorded, by queue.
     pub(crate) drains: HashMap<String, DrainProgress>,
+    /// The jobs that a stopping worker waits for.
+    pub(crate) awaited: Option<Awaited>,
 
     /// Tables that look like queues, and aren't shown.
     pub offers: Vec<Offer>,

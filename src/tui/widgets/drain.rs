@@ -102,23 +102,21 @@ fn brake_rows(ui: Ui<'_>, runs: &FailedRuns, cells: usize) -> Rows {
     push_last_rows(ui, &mut rows, &runs.error, cells);
     rows.push(Vec::new());
     let mut effects = Vec::new();
-    if runs.failed_for_good > 0 {
+    if let Some(failed) = runs.about_failed_for_good() {
         let keys = ui.app.keys();
         let (list, retry) = (keys.key_text(Action::Causes), keys.key_text(Action::Job(JobAction::Retry)));
-        let (verb, them) = if runs.failed_for_good == 1 { ("has", "it") } else { ("have", "them") };
+        let them = if runs.failed_for_good == 1 { "it" } else { "them" };
         let sample = ui.app.sample().filter(|sample| sample.queue == runs.queue);
         let way_back = match sample.is_some_and(|sample| sample.ways.refused.contains(&JobAction::Retry)) {
             true => format!("pgwake can't retry {them} in this table."),
             false => format!("To bring {them} back, press {list} on the dashboard, and then {retry}."),
         };
-        effects
-            .push(format!("{} {verb} failed for good. {way_back}", counted(runs.failed_for_good, "job")));
+        effects.push(format!("{failed}. {way_back}"));
     }
-    if !runs.jobs.is_empty() {
-        let jobs = if runs.jobs.len() == 1 { "job" } else { "jobs" };
-        let ids = clean(&runs.jobs.join(", "));
+    if let Some(used) = runs.about_attempts() {
         effects.push(format!(
-            "That used attempts of {jobs} {ids}. If you go on, each gets one more try, and is then skipped."
+            "{} If you go on, each gets one more try, and is then skipped.",
+            sentence(&clean(&used))
         ));
     }
     if !runs.skipped.is_empty() {

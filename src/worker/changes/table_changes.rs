@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use crate::model::{Event, Trouble};
 use crate::postgres::Error;
 use crate::queue::{CatalogStamp, Queue, QueueError};
-use crate::worker::opening::{Concurrency, Scope, open};
+use crate::worker::opening::{Scope, open};
+use crate::worker::policy::{Concurrency, Policy};
 use crate::worker::run::Run;
 use crate::worker::{WorkerError, connect};
 
@@ -74,7 +75,8 @@ impl Run {
         let concurrency = if keeps_order { Concurrency::Nowhere } else { Concurrency::Everywhere };
         async move {
             let session = connect(&setup, &[]).await?;
-            let scope = Scope { names: &names, is_trial, concurrency, ..Scope::default() };
+            let policy = Policy { concurrency, ..Policy::default() };
+            let scope = Scope { names: &names, is_trial, policy, ..Scope::default() };
             Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Event| {}).await?.queues.pop())
         }
     }

@@ -52,7 +52,8 @@ impl Run {
             }
             let left = usize::try_from(left).unwrap_or(usize::MAX);
             let queue = &self.served[at].queue;
-            let batch = if queue.locks_rows() || queue.may_repeat_ids() { 1 } else { s.batch };
+            let takes_one = queue.locks_rows() || queue.may_repeat_ids() || self.served[at].is_serial;
+            let batch = if takes_one { 1 } else { s.batch };
             let limit = batch.min(room).min(left).min(self.served[at].claim_limit);
             if limit == 0 {
                 return;
@@ -94,9 +95,24 @@ impl Run {
     /// The queues take turns, so that a large backlog in one doesn't hold up the others.
     fn next_queue(&self) -> Option<usize> {
         let n = self.served.len();
-        (0..n)
-            .map(|i| (self.turn + i) % n)
-            .find(|i| self.served[*i].can_send_claim() && !self.has_all_locks(*i))
+        (0..n).map(|i| (self.turn + i) % n).find(|i| {
+            self.served[*i].can_send_claim() && !self.has_all_locks(*i) && !self.waits_for_turn(*i)
+        })
+    }
+
+    /// Whether this queue's jobs run one at a time, and such a job is being claimed or hasn't ended.
+    pub(super) fn waits_for_turn(&self, at: usize) -> bool {
+        if !self.served[at].is_serial {
+            return false;
+        }
+        for (other, served) in self.served.iter().enumerate() {
+            let is_busy = !served.claims.is_empty()
+                || self.inflight.in_queue(other).any(|(_, job)| !job.stage.has_ended());
+            if served.is_serial && is_busy {
+                return true;
+            }
+        }
+        false
     }
 
     /// A job counts until its result is committed, because it has a connection, and the next one mustn't overtake it.

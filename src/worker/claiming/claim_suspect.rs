@@ -25,7 +25,7 @@ impl Run {
             Some(_) => self.inflight.is_empty() && !self.has_open_claims(),
             None => self.tasks.len() < self.setup.settings.concurrency || self.room() > 0,
         };
-        let may_claim = has_room && self.served[at].allows_another_claim();
+        let may_claim = has_room && self.served[at].allows_another_claim() && !self.waits_for_turn(at);
         let Some((session_id, session)) = self.sessions.free_to_claim().filter(|_| may_claim) else {
             return;
         };

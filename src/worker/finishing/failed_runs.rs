@@ -2,17 +2,17 @@
 
 use super::drain_tally::DrainTally;
 use super::inflight::Key;
-use super::streaks::OnStreak;
 use crate::model::{DrainEvent, FailedRuns, UnrecordedFailure};
 use crate::queue::Failure;
 use crate::text::{clean, without_secrets};
+use crate::worker::policy::Brake;
 use crate::worker::run::Run;
 use crate::worker::running::handler::HandlerError;
 
 impl Run {
     /// Called when a handler ends, before another job is claimed in its place.
     pub(super) fn count_run(&mut self, (at, id): &Key, job_type: &str, result: &Result<(), HandlerError>) {
-        if self.on_streak == OnStreak::GoOn || !self.has_hand_written || self.is_stopping() {
+        if self.brake == Brake::None || !self.has_hand_written || self.is_stopping() {
             return;
         }
         let served = &mut self.served[*at];
@@ -27,7 +27,11 @@ impl Run {
             served.skipped.push(id.clone());
             return self.warn(*at, format!("job {id} has failed again, so this worker leaves it alone"));
         }
-        let Some(streak) = served.streaks.add_failure(job_type, id) else { return };
+        let streak = match self.brake {
+            Brake::Service => served.streaks.add_failed_job(id),
+            _ => served.streaks.add_failure(job_type, id),
+        };
+        let Some(streak) = streak else { return };
         let has_types = queue.work_profile().columns.job_type.is_some();
         let runs = FailedRuns {
             queue: queue.name().to_owned(),
@@ -36,12 +40,7 @@ impl Run {
             error: without_secrets(&error.to_string()),
             ..FailedRuns::default()
         };
-        if self.on_streak == OnStreak::Warn {
-            let effect = "this worker doesn't stop for that, and each failure uses up an attempt";
-            return self.warn(*at, format!("warning: {}; {effect}", runs.summary()));
-        }
-        let why = format!("{}: {}", runs.summary(), runs.error);
-        self.stop_for_command(*at, &why, DrainEvent::KeepsFailing(runs));
+        self.stop_for_failed_runs(*at, runs);
     }
 
     /// Stops a drain that has made many jobs fail for good, even if other runs succeed between them.
@@ -59,7 +58,11 @@ impl Run {
             are_scattered: true,
             ..FailedRuns::default()
         };
-        let why = format!("{} or more jobs have failed for good: {}", FailedRuns::FOR_GOOD, runs.error);
+        self.stop_for_failed_runs(at, runs);
+    }
+
+    fn stop_for_failed_runs(&mut self, at: usize, runs: FailedRuns) {
+        let why = format!("{}: {}", runs.summary(), runs.error);
         self.stop_for_command(at, &why, DrainEvent::KeepsFailing(runs));
     }
 

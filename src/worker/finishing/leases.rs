@@ -1,39 +1,44 @@
-//! Renews the leases of claimed jobs, and undoes claims whose response was lost.
+//! Renews the leases of claimed jobs, and reports those that get lost.
 
 use std::time::{Duration, Instant};
 
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::inflight::{ClaimedJob, Stage, time_asleep};
 use super::unfinished::{self, LostJob};
 use crate::model::{JobState, WorkerEvent};
 use crate::postgres::{Error, Session};
-use crate::queue::{Giveback, LostClaim, Queue};
-use crate::worker::Setup;
+use crate::queue::{Giveback, Queue};
+use crate::worker::Summary;
 use crate::worker::reporting::stats::Pace;
 use crate::worker::run::Run;
-use crate::worker::sessions::{Outcome, SentClaim, SessionId};
 
-/// Pauses between two attempts to undo a claim that PostgreSQL may still commit.
-const FIRST_PAUSE: Duration = Duration::from_millis(20);
-const LONGEST_PAUSE: Duration = Duration::from_secs(3);
 /// How long the worker looks for its lost jobs when it ends.
-const LOOKUP_TIME: Duration = Duration::from_secs(5);
+pub(super) const LOOKUP_TIME: Duration = Duration::from_secs(5);
 
 impl Run {
-    /// Names the lost jobs that are still running and that no other worker has taken, and returns how many they are.
-    pub(crate) async fn name_jobs_left_running(&mut self) -> u64 {
-        let Some((_, session)) = self.sessions.any() else { return 0 };
+    /// Names and counts the lost jobs that are still running and that no other worker has taken.
+    pub(crate) async fn check_lost_jobs(&self, summary: &mut Summary) {
+        let mut unchecked = self.unfinished.lost().len() as u64;
         let mut running = Vec::new();
         let look = async {
+            let Some((_, session)) = self.sessions.any() else { return };
             for job in self.unfinished.lost() {
                 let queue = &self.served[job.queue].queue;
-                if is_left_running(queue, &session, job, &self.setup.name).await.unwrap_or(false) {
+                let Ok(is_running) = is_left_running(queue, &session, job, &self.setup.name).await else {
+                    continue;
+                };
+                unchecked -= 1;
+                if is_running {
                     running.push(job.id.clone());
                 }
             }
         };
         let _ = timeout(LOOKUP_TIME, look).await;
+        // A service may have lost them weeks ago.
+        if self.setup.until_empty {
+            summary.unknown += unchecked;
+        }
         if !running.is_empty() {
             let text = format!(
                 "{} ran here, but the table still says running; look before you release",
@@ -41,7 +46,7 @@ impl Run {
             );
             self.note(true, text);
         }
-        running.len() as u64
+        summary.left_running += running.len() as u64;
     }
 
     /// Renews each lease after a third of its length, or gives the job back if it hasn't started. Stops jobs whose
@@ -181,53 +186,6 @@ impl Run {
         let (queue, id) = (served.queue.name().to_owned(), crate::text::clean(id));
         self.emit(WorkerEvent::Lost { queue, id, what: what.to_owned(), unanswered: job.unanswered });
     }
-
-    pub(crate) fn has_open_claims(&self) -> bool {
-        self.served.iter().any(|s| !s.claims.is_empty() || s.undoing > 0)
-    }
-
-    pub(crate) fn undo_claims(&mut self) {
-        let open: Vec<_> = self.served.iter_mut().flat_map(|s| std::mem::take(&mut s.claims)).collect();
-        for sent in open {
-            self.undo_claim(sent);
-        }
-    }
-
-    /// Abandons a claim's response, and gives back the jobs that the claim took or may still take.
-    pub(crate) fn undo_claim(&mut self, sent: SentClaim) {
-        let at = sent.queue;
-        // Its lock ends with its connection, or when its answer is dropped.
-        if self.served[at].queue.locks_rows() {
-            return;
-        }
-        self.served[at].undoing += 1;
-        let lost = LostClaim {
-            request: sent.request,
-            sent: sent.sent_at,
-            pid: sent.pid,
-            held: self.inflight.in_queue(at).map(|(id, job)| (id.to_owned(), job.token.clone())).collect(),
-        };
-        let (setup, queue) = (self.setup.clone(), self.served[at].queue.clone());
-        self.sessions.answers.add(SessionId::default(), async move {
-            let jobs = undo(&setup, &queue, &lost).await;
-            Outcome::ClaimUndone(at, jobs)
-        });
-    }
-
-    pub(crate) fn claim_undone(&mut self, at: usize, jobs: u64) {
-        let served = &mut self.served[at];
-        served.undoing -= 1;
-        if jobs > 0 {
-            served.scan_by(Instant::now());
-            let jobs = crate::text::counted(jobs, "job");
-            self.warn(at, format!("the answer to a claim got lost; {jobs} given back"));
-        } else if !served.queue.finds_lost_claims() {
-            self.warn(
-                at,
-                "the answer to a claim got lost; if it took jobs, they stay running and need a release",
-            );
-        }
-    }
 }
 
 /// Whether the job's row says running, and shows no later claim than that of `worker`.
@@ -253,33 +211,4 @@ async fn is_left_running(
         Some(holder) if !holder.is_empty() => worker.ends_with(&holder),
         _ => !queue.has_claim_tokens(),
     })
-}
-
-/// Retries until the claim is known to hold no jobs, or its leases have expired. Returns how many jobs were given back.
-async fn undo(setup: &Setup, queue: &Queue, lost: &LostClaim) -> u64 {
-    let mut session = None;
-    let mut pause = FIRST_PAUSE;
-    while lost.sent.elapsed() < lost.request.lease {
-        if session.is_none() {
-            session = crate::worker::connect(setup, &[]).await.ok();
-        }
-        if let Some(live) = &session {
-            match queue.undo_claim(live, lost).await {
-                Ok((jobs, true)) => {
-                    if jobs > 0 {
-                        let _ = queue.wake(live).await;
-                    }
-                    return jobs;
-                }
-                Ok((_, false)) => {}
-                Err(error) => {
-                    log::debug!("could not undo a lost claim, trying again: {}", error.details());
-                    session = session.filter(|_| !error.is_session_lost());
-                }
-            }
-        }
-        sleep(pause).await;
-        pause = (2 * pause).min(LONGEST_PAUSE);
-    }
-    0
 }

@@ -7,6 +7,7 @@ pub(super) mod drain_tally;
 mod failed_runs;
 pub(super) mod inflight;
 mod leases;
+mod lost_claims;
 pub(super) mod prune;
 mod record_results;
 pub(super) mod results;

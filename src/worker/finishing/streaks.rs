@@ -7,15 +7,6 @@ use crate::model::FailedRuns;
 /// Types may be made of ids.
 const MOST_TYPES: usize = 10_000;
 
-/// What a worker does once runs keep failing on an application's table.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum OnStreak {
-    #[default]
-    GoOn,
-    Warn,
-    Stop,
-}
-
 /// The job of each failed run since the last success, up to [`FailedRuns::IN_A_ROW`] of them.
 #[derive(Debug, Default)]
 pub(crate) struct Streaks {
@@ -37,6 +28,15 @@ impl Streaks {
     pub(super) fn add_success(&mut self, job_type: &str) {
         self.in_queue.clear();
         self.by_type.remove(job_type);
+    }
+
+    /// Counts each job once, and only for the whole queue. Returns the streak that this failure completes.
+    pub(super) fn add_failed_job(&mut self, id: &str) -> Option<Streak> {
+        if is_full(&self.in_queue) || self.in_queue.iter().any(|job| job == id) {
+            return None;
+        }
+        self.in_queue.push(id.to_owned());
+        is_full(&self.in_queue).then(|| Streak { jobs: self.in_queue.clone(), is_of_type: false })
     }
 
     /// Returns the streak that this failure completes, unless its queue or its type has one already.

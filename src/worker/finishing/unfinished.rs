@@ -1,5 +1,7 @@
 //! The jobs that ran, and whose rows don't say so. The worker names them at its end, because they may run again.
 
+use std::time::Instant;
+
 use crate::text::{clean, count, counted};
 
 /// So many lost jobs are remembered, and so many jobs are named.
@@ -13,8 +15,17 @@ pub(crate) struct LostJob {
     pub attempt: i64,
 }
 
+/// A claim that may have marked jobs as running, which nobody runs.
+pub(super) struct DoubtfulClaim {
+    pub queue: usize,
+    pub token: String,
+    pub most_jobs: u64,
+    pub sent_at: Instant,
+}
+
 #[derive(Default)]
 pub(crate) struct Unfinished {
+    pub(super) doubtful_claims: Vec<DoubtfulClaim>,
     /// Jobs whose result the table has refused.
     refused: Vec<String>,
     /// Jobs that were given back at the end, because their result couldn't be recorded in time.

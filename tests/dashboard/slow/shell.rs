@@ -34,7 +34,8 @@ impl Job {
             PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("job-{name}-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
         let config = folder.join("config.toml");
-        fs::write(&config, PATIENT_WORKER).unwrap();
+        // Nobody can end the wait of a closed terminal.
+        fs::write(&config, PATIENT_WORKER.replace("grace = '1m'", "grace = '10s'")).unwrap();
         let env = [
             ("D", folder.to_str().unwrap()),
             ("CONN", db.conninfo()),

@@ -102,7 +102,9 @@ async fn closing_the_dashboard_ends_its_commands_and_releases_their_jobs() {
     scene.add(1).await;
     let config = scene.folder.join("config.toml");
     let script = scene.folder.join("tidy.sh");
-    fs::write(&config, format!("{PATIENT_WORKER}command = [\"sh\", \"{}\"]\n", script.display())).unwrap();
+    // Nobody can end the wait of a closed terminal.
+    let settings = PATIENT_WORKER.replace("grace = '1m'", "grace = '10s'");
+    fs::write(&config, format!("{settings}command = [\"sh\", \"{}\"]\n", script.display())).unwrap();
     for closed in [true, false] {
         let _ = fs::remove_file(scene.folder.join("tidy"));
         let _ = fs::remove_file(scene.folder.join("began"));
@@ -138,6 +140,8 @@ async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
     scene.file("began", 1).await;
     screen.wait_for("stop draining");
     screen.press("w\u{1a}");
+    screen.wait_for("waiting for the worker to stop");
+    screen.press("\u{1a}");
     screen.wait_for("STOPPED");
     let leased = "select count(*) from pgwake.jobs where status = 'running'";
     assert_eq!(scene.number(leased).await, 0, "a suspended process can't renew its lease");
@@ -186,14 +190,18 @@ async fn a_terminal_paused_with_ctrl_s_does_not_block_jobs() {
 async fn ctrl_z_on_a_worker_leaves_no_session_and_no_lease_behind() {
     let scene = Scene::new("ctrl-z").await;
     scene.add(1).await;
+    fs::write(scene.folder.join("tidy.sh"), "echo x > $D/began; until [ -e $D/go ]; do sleep 0.05; done")
+        .unwrap();
     let mut screen = scene.shell("work sh $D/tidy.sh; echo STOPPED; read x; fg; echo OVER");
     scene.file("began", 1).await;
     screen.press("\u{1a}");
+    screen.wait_for("waiting up to 60s for job 1");
+    fs::write(scene.folder.join("go"), "").unwrap();
+    scene.until_done(1).await;
     screen.wait_for("STOPPED");
-    scene.assert_in_order().await;
+    scene.until_left().await;
     // When the worker resumes, it finds the jobs that were added while it was suspended.
     scene.sql.batch_execute("delete from pgwake.jobs").await.unwrap();
-    fs::write(scene.folder.join("tidy.sh"), "exit 0").unwrap();
     scene.add(3).await;
     screen.press("\n");
     scene.until_done(3).await;

@@ -50,7 +50,7 @@ async fn a_failure_is_written_in_milliseconds_and_in_the_form_of_the_other_error
              insert into jobs (state, attempt, errors) values ('failed', 3, '{theirs}')"
         );
         let scene = Scene::on(server(), &sql, PROFILE).await;
-        scene.drain("exit 1").ends_with(0, "so the order isn't kept").await;
+        scene.drain("exit 1").ends_with(0, "one at a time").await;
         assert_eq!(scene.text("select errors::text from jobs where id = 1").await, ours);
         let rest = "select concat(extract(microseconds from started_at)::int % 1000, extract(microseconds from due_at)::int % 1000)
                     from jobs where id = 1";

@@ -5,6 +5,7 @@ mod beside_a_relay;
 mod guest;
 mod holders;
 mod idempotency_keys;
+mod lost_claims;
 mod new_profiles;
 mod refusals;
 mod repeated_ids;

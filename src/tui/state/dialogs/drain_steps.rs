@@ -1,14 +1,17 @@
 //! Moves a drain's dialog from stage to stage: sends what each needs, and takes the answers.
 
+use std::time::Duration;
+
 use super::command_view::CommandView;
 use super::dialog::Dialog;
 use super::drain_plan::PlanLine;
 use super::drain_view::{DrainStage, DrainView};
 use super::table_view::{Next, TableView};
 use super::worker_stop;
-use crate::model::{DrainEvent, Intent, Now, TableIntent, WriteNeed};
+use crate::model::{DrainEvent, Embedded, Intent, Now, TableIntent, WriteNeed};
 use crate::tui::state::embedded_worker::note_start;
 use crate::tui::state::work_choices;
+use crate::tui::state::world::Awaited;
 use crate::tui::state::{App, notice, refuse};
 
 /// Called after each message.
@@ -144,6 +147,11 @@ pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now
         }
         (DrainEvent::FailedWithoutRule(run), _) => {
             worker_stop::on_failure(app, run.queue.clone(), DrainStage::FailedWithoutRule(run))
+        }
+        (DrainEvent::Waits(jobs), _) => {
+            let until = now.mono.saturating_add(Duration::from_millis(jobs.left_ms));
+            app.world.worker = Embedded::Stopping;
+            app.world.awaited = Some(Awaited { jobs, until });
         }
         (DrainEvent::Progress(progress), _) => {
             app.world.drains.insert(progress.queue.clone(), progress);

@@ -32,7 +32,8 @@ async fn a_hundred_jobs_committed_while_no_worker_runs_are_each_done_once() {
     let lines: String = (0..100).map(|n| format!("{{\"n\":{n}}}\n")).collect();
     let added = run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &lines);
     assert_eq!((added.code, added.out.as_str()), (0, "100 jobs added\n"), "{added:?}");
-    let worked = run(&["work", db.conninfo(), "--until-empty", "--handler", "noop"], &[], "");
+    let worked =
+        run(&["work", db.conninfo(), "--queue", "jobs", "--until-empty", "--handler", "noop"], &[], "");
     assert_eq!(worked.code, 0, "{worked:?}");
     assert_eq!(worked.out, "done 100  failed 0  lost 0  given back 0\n");
     let client = db.connect().await;
@@ -68,7 +69,8 @@ async fn a_queue_with_rows_is_not_marked_as_scratch() {
     let ran = run(&["migrate", db.conninfo(), "--scratch"], &[], "");
     assert_eq!(ran.code, 1);
     assert!(ran.err.contains("queue jobs is not empty"), "{ran:?}");
-    let refused = run(&["work", db.conninfo(), "--handler", "noop", "--until-empty"], &[], "");
+    let refused =
+        run(&["work", db.conninfo(), "--queue", "jobs", "--handler", "noop", "--until-empty"], &[], "");
     fails(&refused, 1, &["queue jobs is not marked as scratch", "pgwake migrate --scratch"]);
     let keyed = run(&["enqueue", "mail", "--key", "k", "-d", db.conninfo()], &[], "");
     fails(&keyed, 2, &["queue jobs has no message key"]);
@@ -109,7 +111,20 @@ async fn keep_deletes_and_counts_old_jobs_and_keep_0_leaves_no_new_ones() {
         let script = "while [ -e $0 ]; do sleep 0.05; done";
         move || {
             run(
-                &["work", &conninfo, "--until-empty", "--keep", keep, "--", "sh", "-c", script, &gate],
+                &[
+                    "work",
+                    &conninfo,
+                    "--queue",
+                    "jobs",
+                    "--until-empty",
+                    "--keep",
+                    keep,
+                    "--",
+                    "sh",
+                    "-c",
+                    script,
+                    &gate,
+                ],
                 &[],
                 "",
             )
@@ -146,7 +161,7 @@ async fn work_runs_the_configured_command_unless_flags_override_it() {
     let command = "[worker]\ncommand = [\"sh\", \"-c\", 'exit $(($PGWAKE_JOB_ID + $1))', \"sh\", \"2\"]\n";
     let file = config("command.toml", command);
     let work = |more: &[&str]| {
-        let args = ["work", db.conninfo(), "--config", &file, "--until-empty"];
+        let args = ["work", db.conninfo(), "--queue", "jobs", "--config", &file, "--until-empty"];
         run(&[&args, more].concat(), &[], "")
     };
     let job = "truncate pgwake.jobs restart identity; insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)";

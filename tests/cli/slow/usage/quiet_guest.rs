@@ -64,7 +64,7 @@ async fn programs_that_run_for_long_end_their_sessions() {
     let conninfo = own.db.conninfo();
     let exporter = Screen::start(&["metrics", conninfo, "--address", "127.0.0.1:0"], &[], SIZE);
     until(&own, &has_session("stats")).await;
-    let worker = Screen::start(&["work", conninfo, "--", "true"], &[], SIZE);
+    let worker = Screen::start(&["work", conninfo, "--queue", "jobs", "--", "true"], &[], SIZE);
     until(&own, "exists (select from pgwake.workers)").await;
     let config = Config::of(&[("shop", conninfo, "")]);
     for argument in [conninfo, "--fleet"] {
@@ -94,7 +94,7 @@ async fn absent_tables_and_columns_cause_no_error_in_the_log() {
     let own = Own { db: support::database_on(&server).await };
     own.ok(&["migrate"]);
     own.execute("alter table pgwake.workers drop types, drop last_reconnects, drop moments").await;
-    let worker = Screen::start(&["work", own.db.conninfo(), "--", "true"], &[], SIZE);
+    let worker = Screen::start(&["work", own.db.conninfo(), "--queue", "jobs", "--", "true"], &[], SIZE);
     until(&own, "exists (select from pgwake.workers)").await;
     terminate(&own, worker).await;
     own.execute("drop table pgwake.workers cascade").await;

@@ -35,7 +35,7 @@ fn a_password_in_the_wrong_place_reaches_neither_output_nor_log_nor_server() {
         &["status", &address],
         &["check", &address],
         &["doctor", "-d", &address],
-        &["work", "--handler", "noop", "--listen", &address],
+        &["work", "--queue", "jobs", "--handler", "noop", "--listen", &address],
         &["status", &format!("{address}?sslmode=disable")],
         &["status", &format!("postgres:/{address}")],
         &["status", &format!("@{address}")],

@@ -66,6 +66,14 @@ impl Scene {
     }
 }
 
+const WAITS: &str = "waiting for the worker to stop";
+
+fn quit_at_once(screen: &mut Screen) {
+    screen.press("q");
+    screen.wait_for(WAITS);
+    screen.press("\u{3}");
+}
+
 const ATTEMPTS: &str = "select sum(attempts) from pgwake.jobs";
 const RUNNING: &str = "select count(*) from pgwake.jobs where status = 'running'";
 const READY: &str = "select count(*) from pgwake.jobs where status = 'ready'";
@@ -127,13 +135,37 @@ async fn a_missing_program_is_reported_and_nothing_is_claimed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn w_again_ends_commands_with_their_children_and_gives_their_jobs_back() {
+async fn w_and_q_let_a_running_job_finish() {
+    for (key, wait) in [("w", "stopping: waiting up to"), ("q", WAITS)] {
+        let scene = Scene::new(
+            &format!("grace-{key}"),
+            "echo $$ >> $D/pids; until [ -e $D/go ]; do sleep 0.05; done",
+        )
+        .await;
+        let mut screen = scene.screen();
+        start_work(&mut screen);
+        scene.pids(1).await;
+        screen.wait_for("stop draining");
+        screen.press(key);
+        screen.wait_for(wait);
+        // The job must outlast any short wait.
+        tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+        fs::write(scene.folder.join("go"), "").unwrap();
+        scene.until(1, "the job is done", DONE).await;
+        assert_eq!(scene.number(ATTEMPTS).await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_second_press_of_w_ends_commands_with_their_children_and_gives_their_jobs_back() {
     let scene = Scene::new("stop", PLAIN).await;
     let mut screen = scene.screen();
     start_work(&mut screen);
     let pids = scene.pids(2).await;
     assert_eq!(alive(&pids).len(), 2);
     screen.wait("it runs", |t| t.contains("started"));
+    screen.press("w");
+    screen.wait_for("for job 1 · w ends the wait");
     screen.press("w");
     scene.until(1, "the job is given back", READY).await;
     assert_eq!(alive(&pids), Vec::<&String>::new());
@@ -148,7 +180,7 @@ async fn q_kills_commands_that_ignore_sigterm_and_releases_their_leases() {
     let mut screen = scene.screen();
     start_work(&mut screen);
     let pids = scene.pids(2).await;
-    screen.press("q");
+    quit_at_once(&mut screen);
     let (code, took) = screen.end();
     assert_eq!(code, 0);
     report_time("exit", took);
@@ -168,6 +200,8 @@ fn under_a_shell(scene: &Scene, script: &str) -> Screen {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_terminal_leaves_no_command_and_no_lease() {
     let scene = Scene::new("lost", STUBBORN).await;
+    let config = fs::read_to_string(&scene.config).unwrap();
+    fs::write(&scene.config, config.replace("grace = '1m'", "grace = '10s'")).unwrap();
     let mut screen = under_a_shell(&scene, "\"$PGWAKE\" \"$CONN\" --config \"$CONFIG\"; true");
     start_work(&mut screen);
     let pids = scene.pids(2).await;
@@ -178,13 +212,15 @@ async fn a_lost_terminal_leaves_no_command_and_no_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ctrl_z_ends_running_commands_and_work_resumes_after_fg() {
+async fn ctrl_z_twice_ends_running_commands_and_work_resumes_after_fg() {
     let scene = Scene::new("rest", STUBBORN).await;
     let script = "set -m; \"$PGWAKE\" \"$CONN\" --config \"$CONFIG\"; echo STOPPED; read x; fg >/dev/null";
     let mut screen = under_a_shell(&scene, script);
     start_work(&mut screen);
     let pids = scene.pids(2).await;
     screen.wait("it runs", |t| t.contains("started"));
+    screen.press("\u{1a}");
+    screen.wait_for(WAITS);
     screen.press("\u{1a}");
     screen.wait_for("STOPPED");
     wait_until("no command is left", DEADLINE, async || alive(&pids).is_empty().then_some(())).await;
@@ -193,6 +229,10 @@ async fn ctrl_z_ends_running_commands_and_work_resumes_after_fg() {
     scene.until(1, "it works again", RUNNING).await;
     screen.wait_for("Oldest ready");
     let both = scene.pids(4).await;
+    screen.press("w");
+    screen.wait_for("w ends the wait");
+    screen.press("w");
+    screen.wait_for("worker stopped");
     screen.press("q");
     screen.end();
     assert_eq!(alive(&both), Vec::<&String>::new());
@@ -213,8 +253,9 @@ async fn q_waits_for_a_slow_server_to_take_the_job_back() {
     let mut screen = scene.screen();
     start_work(&mut screen);
     scene.pids(2).await;
-    screen.press("q");
-    screen.wait_for("waiting for the worker to stop");
+    quit_at_once(&mut screen);
+    let is_held = "select count(*) from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'";
+    scene.until(1, "the server holds the statement", is_held).await;
     client.batch_execute("insert into gate default values").await.unwrap();
     assert_eq!(screen.end().0, 0);
     assert_eq!((scene.number(RUNNING).await, scene.number(READY).await), (0, 1));
@@ -287,11 +328,13 @@ async fn the_configuration_and_the_command_line_choose_other_queues() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pgwake_work_serves_all_queues_unless_the_configuration_names_some() {
+async fn pgwake_work_serves_the_queues_that_the_configuration_names() {
     let work = |scene: &Scene| {
         run(&["work", scene.db.conninfo(), "--config", &scene.config, "--until-empty"], &[], "")
     };
-    for (name, setting, sent) in [("all", "", 1), ("some", "queues = [\"jobs\"]\n", 0)] {
+    for (name, setting, sent) in
+        [("both", "queues = [\"jobs\", \"outbox\"]\n", 1), ("some", "queues = [\"jobs\"]\n", 0)]
+    {
         let scene = Scene::with_message(name, setting).await;
         assert_eq!(work(&scene).code, 0);
         assert_eq!((scene.number(DONE).await, scene.number(SENT).await), (1, sent), "{name}");
