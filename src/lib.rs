@@ -69,10 +69,6 @@ pub mod text;
 #[doc(hidden)]
 pub mod tui;
 
-// The paths that earlier programs use to embed the worker.
-#[doc(hidden)]
-pub use {postgres as pg, queue as ledger, queue::profile};
-
 // Compiles the manual's example.
 #[cfg(doctest)]
 #[doc = include_str!("../docs/embedding.md")]

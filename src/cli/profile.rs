@@ -30,7 +30,7 @@ pub struct ProfileArgs {
     #[arg(long)]
     pub sql: bool,
     /// For check: print JSON.
-    #[arg(long, hide = true)]
+    #[arg(long)]
     pub json: bool,
 }
 
@@ -257,7 +257,7 @@ fn as_json(queue: &Queue, statements: &[CheckedStatement], writes: &WriteReview)
         })
     };
     let profile = queue.profile();
-    crate::export::with_old_keys(json!({
+    json!({
         "queue": queue.name(),
         "library": profile.library_name(),
         "relation": profile.relation(),
@@ -267,7 +267,7 @@ fn as_json(queue: &Queue, statements: &[CheckedStatement], writes: &WriteReview)
         "write_warnings": writes.warnings,
         "writes_unchecked": writes.unchecked,
         "statements": statements.iter().map(statement).collect::<Vec<_>>(),
-    }))
+    })
 }
 
 /// Prints all that the named profiles get wrong about their tables, and fails if there's anything.

@@ -84,7 +84,7 @@ pub struct WorkArgs {
 
 pub const ENVIRONMENT: &str = "\
 Environment variables of the command:
-  PGWAKE_QUEUE            name of the queue; PGWAKE_LEDGER is its old name
+  PGWAKE_QUEUE            name of the queue
   PGWAKE_JOB_ID           id of the job
   PGWAKE_JOB_TYPE         type of the job, or topic of the message
   PGWAKE_JOB_KEY          key of the message, if it has one

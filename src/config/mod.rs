@@ -23,8 +23,6 @@ pub use keymap::Keymap;
 pub use reader::ConfigError;
 pub use settings::WorkerSettings;
 #[doc(hidden)]
-pub use settings::WorkerSettings as Worker;
-#[doc(hidden)]
 pub use settings::{FleetSettings, HandlerKind, Handling, Sampling, Settings, Thresholds};
 #[doc(hidden)]
 pub use target::Target;

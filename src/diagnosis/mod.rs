@@ -10,7 +10,6 @@ mod findings;
 pub(crate) mod fleet;
 pub(crate) mod harm;
 pub(crate) mod leases;
-mod older_api;
 pub(crate) mod records;
 mod rule;
 mod stages;
@@ -30,7 +29,6 @@ pub(crate) use findings::is_of_all_databases;
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 #[doc(hidden)]
 pub use fleet::members::{Fleet, FleetView};
-pub use older_api::{Tracker, headline, why_job_waits};
 pub(crate) use rule::culprit::{Culprit, fits_pattern};
 pub use rule::figures;
 pub use rule::finding::{Finding, Judged, Level, Verdict};

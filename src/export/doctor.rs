@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-use super::old_keys::with_old_keys;
 use crate::model::{BUILD, Check, Standing};
 use crate::text::hang;
 
@@ -59,7 +58,7 @@ pub fn json(address: &str, findings: &[Check]) -> Value {
         "warn": n(Standing::Warn),
         "fail": n(Standing::Fail),
         "unknown": n(Standing::Unknown),
-        "findings": findings.iter().map(|finding| with_old_keys(json!(finding))).collect::<Vec<_>>(),
+        "findings": findings,
     })
 }
 

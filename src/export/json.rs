@@ -3,7 +3,6 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::old_keys::with_old_keys;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Source, TABLE};
 use crate::diagnosis::leases::counts::LeaseCounts;
@@ -18,7 +17,7 @@ use crate::model::{
 /// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
 /// have observed all samples so far, because an alert fires only after its condition has lasted long enough.
 pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> Value {
-    with_old_keys(json!({
+    json!({
         "server": {
             "address": server.address,
             "version": server.version,
@@ -28,11 +27,8 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> Value {
         "queues_unlisted": server.unlisted,
         "queues_denied": server.denied,
         "queues_unread": server.unread.iter().map(|queue| json!({ "queue": queue.name, "reason": queue.reason })).collect::<Vec<_>>(),
-        "queues": samples
-            .iter()
-            .map(|s| with_old_keys(queue(server, s, tracker)))
-            .collect::<Vec<_>>(),
-    }))
+        "queues": samples.iter().map(|s| queue(server, s, tracker)).collect::<Vec<_>>(),
+    })
 }
 
 fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
@@ -265,7 +261,7 @@ fn library_worker(w: &LibraryWorker, s: &Sample) -> Value {
 }
 
 pub fn lease(queue: &str, l: &Lease, s: &Sample) -> Value {
-    with_old_keys(json!({
+    json!({
         "queue": queue,
         "id": l.id,
         "type": l.job_type,
@@ -279,7 +275,7 @@ pub fn lease(queue: &str, l: &Lease, s: &Sample) -> Value {
         "attempts": l.attempts,
         "max_attempts": l.max_attempts,
         "expiries": l.expiries,
-    }))
+    })
 }
 
 #[cfg(test)]

@@ -9,7 +9,6 @@ pub(crate) mod job_list;
 mod json;
 mod log;
 pub mod metrics;
-mod old_keys;
 pub(crate) mod report;
 mod status_figures;
 mod text;
@@ -19,5 +18,3 @@ pub use json::{lease, status};
 pub(crate) use log::reconnect_text;
 pub use log::{Log, event_text, found_text};
 pub use text::{leases, status as status_text};
-
-pub(crate) use old_keys::with_old_keys;

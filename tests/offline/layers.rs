@@ -490,7 +490,7 @@ fn rules_called(all: &Sources) -> Vec<String> {
     let mut found = Vec::new();
     for (module, code) in all {
         if ["export", "tui", "diagnosis::views"].iter().any(|outer| is_within(module, outer)) {
-            let calls = [".judge(", "Verdicts::new", "Assessment::new", "diagnosis::headline", "older_api"];
+            let calls = [".judge(", "Verdicts::new", "Assessment::new"];
             found.extend(
                 calls.iter().filter(|call| code.contains(*call)).map(|call| format!("{module}: {call}")),
             );

@@ -3,15 +3,15 @@
 use clap::{Arg, Command, CommandFactory};
 use pgwake::cli::Cli;
 
-use super::list::{Lines, List};
+use super::list::{Lines, assert_listed};
 use super::stored::{migrated, side_by_side, succeed};
 use crate::program::run;
 
 #[test]
-fn commands_and_flags_stay() {
+fn commands_and_flags_are_listed() {
     let mut lines = Lines::new();
     describe_command("pgwake", &Cli::command(), &mut lines);
-    List::open("commands").check(&lines);
+    assert_listed("commands", &lines);
 }
 
 /// Describes hidden commands and flags, too. A global flag is listed once, at the command that declares it.
@@ -47,10 +47,6 @@ fn describe_argument(path: &str, argument: &Arg, lines: &mut Lines) {
     ];
     // A new argument that's required shows up as a line of its own, because it breaks existing calls.
     lines.insert(if argument.is_required_set() { format!("{path}: required") } else { path.to_owned() });
-    // It's required unless --list or --types is given, so calls with it work as they did.
-    if path == "pgwake job <argument 1>" {
-        lines.insert(format!("{path}: required"));
-    }
     lines.extend(traits.iter().filter(|(has, _)| *has).map(|(_, what)| format!("{path}: {what}")));
     if takes_value {
         for value in argument.get_possible_values() {
@@ -60,7 +56,7 @@ fn describe_argument(path: &str, argument: &Arg, lines: &mut Lines) {
 }
 
 #[tokio::test]
-async fn exit_codes_stay() {
+async fn exit_codes_are_listed() {
     let db = migrated().await;
     succeed(&db, "enqueue --queue jobs greet");
     let no_server = tempfile::tempdir().unwrap();
@@ -89,11 +85,11 @@ async fn exit_codes_stay() {
         let work = ["work", "-d", there, "--queue", "jobs", "--until-empty", "--", "sh", "-c", script];
         lines.insert(format!("work --until-empty, {case}: {}", run(&work, &[], "").code));
     }
-    List::open("exit-codes").check(&lines);
+    assert_listed("exit-codes", &lines);
 }
 
 #[tokio::test]
-async fn environment_variables_stay() {
+async fn environment_variables_are_listed() {
     let db = migrated().await;
     succeed(&db, "enqueue --queue jobs greet");
     succeed(&db, "enqueue --queue outbox --key order-7 greet");
@@ -110,7 +106,7 @@ async fn environment_variables_stay() {
     }
     let help = run(&["help", "all"], &[], "").out;
     lines.extend(variables(&help).map(|name| format!("pgwake reads {name}")));
-    List::open("environment").check(&lines);
+    assert_listed("environment", &lines);
 }
 
 /// The names of pgwake's variables that begin a line.

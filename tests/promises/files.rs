@@ -167,3 +167,8 @@ fn a_theme_keeps_its_colours() {
         }
     }
 }
+
+#[test]
+fn a_profile_may_have_a_key_that_has_no_effect() {
+    Profile::parse("like = 'pgqueuer'\npayload_sent_at = 'sent_at'", "old.toml").unwrap();
+}

@@ -3,7 +3,7 @@
 use pgwake::demo::Server;
 use serde_json::Value;
 
-use super::list::{Lines, List};
+use super::list::{Lines, assert_listed};
 use super::stored::{restore, side_by_side, succeed};
 use crate::program::run;
 use crate::support::queue::migrated;
@@ -32,7 +32,7 @@ const HOLD_LOCKS: &str = "
 
 /// An empty list shows no keys, so the database has something of everything: workers, pauses, locks and so on.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn keys_of_commands_that_read_a_database_stay() {
+async fn keys_of_commands_that_read_a_database_are_listed() {
     // The sessions of other tests would add keys by chance.
     let server = Server::start(copied()).unwrap();
     let db = restore("bec89912", &server).await;
@@ -52,31 +52,31 @@ async fn keys_of_commands_that_read_a_database_stay() {
     let mut lines = Lines::from_iter(side_by_side(&COMMANDS, keys_of).into_iter().flatten());
     // Pending rows come and go. Their keys are those of `problems`.
     lines.retain(|line| !line.contains(".pending[]"));
-    List::open("json").check(&lines);
+    assert_listed("json", &lines);
 }
 
 #[test]
-fn keys_of_a_drill_stay() {
-    List::open("json-drill").check(&keys_printed_by("drill", &["drill", "poison", "--json"]));
+fn keys_of_a_drill_are_listed() {
+    assert_listed("json-drill", &keys_printed_by("drill", &["drill", "poison", "--json"]));
 }
 
 #[test]
-fn keys_of_the_headless_demo_stay() {
+fn keys_of_the_headless_demo_are_listed() {
     let mut lines = keys_printed_by("demo", &["demo", "--headless", "--seconds", "1", "--rate", "0"]);
     // Deeper keys depend on what the demo happens to be doing. They're those of `status`.
     lines.retain(|line| line.matches('.').count() <= 2 && !line.contains(FIGURE));
-    List::open("json-demo").check(&lines);
+    assert_listed("json-demo", &lines);
 }
 
 #[tokio::test]
-async fn keys_of_a_fleet_stay() {
+async fn keys_of_a_fleet_are_listed() {
     let db = migrated().await;
     let pattern = format!("--fleet={}", db.name);
     let mut lines =
         keys_printed_by("fleet", &["status", "--json", "--each-database", &pattern, db.conninfo()]);
     // Those are the keys of `status`.
     lines.retain(|line| !line.contains(".status.") && !line.contains(FIGURE));
-    List::open("json-fleet").check(&lines);
+    assert_listed("json-fleet", &lines);
 }
 
 fn keys_printed_by(command: &str, args: &[&str]) -> Lines {

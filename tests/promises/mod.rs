@@ -1,4 +1,4 @@
-//! The two promises: programs that use pgwake keep working, and what users stored still opens.
+//! The two promises: a change of the interface shows in a snapshot, and what users stored still opens.
 
 mod commands;
 mod databases;
@@ -6,9 +6,7 @@ mod files;
 mod json;
 mod list;
 mod names;
-mod old_names;
 mod recordings;
 mod schema;
-mod services;
 mod settings;
 mod stored;

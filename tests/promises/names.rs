@@ -6,21 +6,21 @@ use pgwake::export::metrics::FAMILIES;
 use pgwake::queue::profile::BUILTIN;
 use pgwake::tui::Themes;
 
-use super::list::{Lines, List};
+use super::list::{Lines, assert_listed};
 use crate::program::run;
 
 #[test]
-fn metrics_and_labels_stay() {
+fn metrics_and_labels_are_listed() {
     let mut lines = Lines::new();
     for family in FAMILIES {
         lines.insert(format!("{}: {}", family.name, family.kind()));
         lines.extend(family.labels.iter().map(|label| format!("{}: label {label}", family.name)));
     }
-    List::open("metrics").check(&lines);
+    assert_listed("metrics", &lines);
 }
 
 #[test]
-fn names_stay() {
+fn names_are_listed() {
     let mut lines = Lines::new();
     lines.extend(FINDINGS.iter().map(|finding| format!("alert {}", finding.name)));
     lines.extend(FIGURES.iter().map(|figure| format!("figure of check {}", figure.name)));
@@ -32,5 +32,5 @@ fn names_stay() {
             listing.lines().filter_map(|line| line.split(' ').next()).filter(|name| !name.is_empty());
         lines.extend(names.map(|name| format!("{kind} {name}")));
     }
-    List::open("names").check(&lines);
+    assert_listed("names", &lines);
 }

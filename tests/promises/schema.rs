@@ -1,6 +1,6 @@
 //! The SQL functions and the columns that `pgwake migrate` creates.
 
-use super::list::List;
+use super::list::assert_listed;
 use super::stored::{migrated, succeed};
 
 /// Leaves out trigger functions, which nobody can call.
@@ -17,11 +17,11 @@ const COLUMNS: &str = "
       and a.attnum > 0 and not a.attisdropped";
 
 #[tokio::test]
-async fn sql_functions_and_columns_stay() {
+async fn sql_functions_and_columns_are_listed() {
     let db = migrated().await;
     // An additional queue or outbox gets functions of its own.
     succeed(&db, "migrate --queue mail");
     succeed(&db, "migrate --outbox events");
     let rows = db.connect().await.query(&format!("{FUNCTIONS} union all {COLUMNS}"), &[]).await.unwrap();
-    List::open("sql").check(&rows.iter().map(|row| row.get(0)).collect());
+    assert_listed("sql", &rows.iter().map(|row| row.get(0)).collect());
 }

@@ -4,7 +4,7 @@ use pgwake::config::Settings;
 use pgwake::queue::profile::{Profile, RowSource};
 use pgwake::tui::Themes;
 
-use super::list::{Lines, List};
+use super::list::{Lines, assert_listed};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
@@ -43,7 +43,7 @@ const KEYBOARD: &str = "space Enter Esc Tab Shift-Tab ↑ Up ↓ Down ← Left �
                         F1 F12 Ctrl-L r R";
 
 #[test]
-fn settings_and_key_names_stay() {
+fn settings_and_key_names_are_listed() {
     let example: toml::Table = run(&["config", "--example"], &[], "").out.parse().unwrap();
     let mut lines = Lines::new();
     for (name, value) in &example {
@@ -59,7 +59,7 @@ fn settings_and_key_names_stay() {
     for key in KEYBOARD.split(' ').filter(|key| is_accepted(&format!("[keys]\nredraw = '{key}'"))) {
         lines.insert(format!("keyboard: {key}"));
     }
-    List::open("settings").check(&lines);
+    assert_listed("settings", &lines);
 }
 
 /// Rewrites `a.b = 1` as the table `[a]` with the line `b = 1`.
@@ -73,7 +73,7 @@ fn as_section(line: &str) -> String {
 type Reader = fn(&str) -> Option<String>;
 
 #[test]
-fn keys_of_profiles_and_themes_stay() {
+fn keys_of_profiles_and_themes_are_listed() {
     let readers: [(&str, Reader); 4] = [
         ("table profile", |text| profile_error(text)),
         ("library profile", |text| profile_error(&format!("library = 'any'\n{text}"))),
@@ -84,7 +84,7 @@ fn keys_of_profiles_and_themes_stay() {
     for (kind, read) in readers {
         lines.extend(keys_below("", read).iter().map(|key| format!("{kind}: {key}")));
     }
-    List::open("profiles-and-themes").check(&lines);
+    assert_listed("profiles-and-themes", &lines);
 }
 
 fn profile_error(text: &str) -> Option<String> {

@@ -14,7 +14,7 @@ pub const COMMITS: [&str; 11] = [
     "e04fb778", "f6593e11", "d6536417",
 ];
 
-/// It changed no format, so it has only its interface, its public items and a library's profile.
+/// It changed no format, so it has only a library's profile.
 pub const NEWEST: &str = "9dc97e79";
 
 /// The commits whose `file` differs from that of the commit before.

@@ -1,7 +1,7 @@
 //! The headline: which finding it names, and what it says when nothing is wrong.
 
+use pgwake::diagnosis::Diagnosis;
 use pgwake::diagnosis::Level;
-use pgwake::diagnosis::headline::Diagnosis;
 use pgwake::model::*;
 use pgwake::tui::state::{App, Setup, WorkerSetup};
 

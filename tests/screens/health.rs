@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use chrono::TimeDelta;
 use pgwake::config::Thresholds;
+use pgwake::diagnosis::Diagnosis;
 use pgwake::diagnosis::check::{Ranges, check};
-use pgwake::diagnosis::headline::Diagnosis;
-use pgwake::diagnosis::{Level, Tracker};
+use pgwake::diagnosis::{Level, Watch};
 use pgwake::export::metrics::Exporter;
 use pgwake::model::*;
 
@@ -28,7 +28,7 @@ fn said(change: impl Fn(&mut Sample)) -> Said {
     sample.activity.attempts = Reading::exact(Attempts::default(), at);
     sample.activity.pace = Some(Pace { known_since: Some(at - TimeDelta::seconds(1)), ..Pace::default() });
     change(&mut sample);
-    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    let mut tracker = Watch::new(Thresholds::default(), 30.0);
     tracker.observe(&sample, None);
     let mut exporter = Exporter::new(Thresholds::default(), 30.0);
     exporter.add(Event::Link(Link::Up(Box::new(server()))), Duration::ZERO);

@@ -1,14 +1,14 @@
 //! The verdict on recordings of real workers. `benches/run.sh incidents --record` makes them.
 
 use pgwake::config::Thresholds;
-use pgwake::diagnosis::{Level, Tracker};
+use pgwake::diagnosis::{Level, Watch};
 use pgwake::model::Event;
 use pgwake::recording;
 
-fn headlines(name: &str) -> Vec<pgwake::diagnosis::headline::Diagnosis> {
+fn headlines(name: &str) -> Vec<pgwake::diagnosis::Diagnosis> {
     let path = format!("{}/tests/screens/incidents/{name}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let recorded = recording::read(std::fs::read(path).unwrap().as_slice()).unwrap();
-    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    let mut tracker = Watch::new(Thresholds::default(), 30.0);
     let mut headlines = Vec::new();
     for stamped in recorded.events {
         match stamped.event {

@@ -1,7 +1,7 @@
 //! Queues that come and go, and a list of queues that is cut.
 
 use pgwake::config::keys::Key;
-use pgwake::diagnosis::Tracker;
+use pgwake::diagnosis::Watch;
 use pgwake::model::{Event, Intent, Link, NotifyLock, QueueFacts, Reading, Sample, Server};
 use pgwake::tui::state::{App, Msg, update};
 
@@ -69,7 +69,7 @@ fn the_open_picker_follows_the_list_and_the_chosen_queue_is_kept_fresh() {
 
 #[test]
 fn status_says_that_the_list_is_cut() {
-    let (server, tracker) = (Server { unlisted: 7, ..server() }, Tracker::default());
+    let (server, tracker) = (Server { unlisted: 7, ..server() }, Watch::default());
     assert_eq!(pgwake::export::status(&server, &[], &tracker)["queues_unlisted"], 7);
     assert!(pgwake::export::status_text(&server, &[], &tracker).contains("7 more queues aren't read"));
 }

@@ -2,8 +2,8 @@
 
 use chrono::TimeDelta;
 use pgwake::config::Thresholds;
-use pgwake::diagnosis::Tracker;
-use pgwake::diagnosis::headline::Diagnosis;
+use pgwake::diagnosis::Diagnosis;
+use pgwake::diagnosis::Watch;
 use pgwake::model::*;
 use pgwake::tui::state::Setup;
 
@@ -37,7 +37,7 @@ pub(super) fn verdict(sample: &Sample) -> Diagnosis {
 fn verdict_with_types(sample: &Sample, types: Vec<TypeCount>) -> Diagnosis {
     let mut backlog = Backlog::empty(&sample.queue, sample.taken_at);
     backlog.ready = Reading::exact(ByType { types, ..ByType::default() }, sample.taken_at);
-    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    let mut tracker = Watch::new(Thresholds::default(), 30.0);
     tracker.set_backlog(backlog);
     tracker.observe(sample, None);
     tracker.diagnose(sample)
@@ -157,7 +157,7 @@ fn a_lost_wake_up_is_not_blamed_if_later_jobs_wait_too() {
 #[test]
 fn one_burst_is_not_falling_behind() {
     let after = |ready: fn(u64) -> u64| {
-        let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+        let mut tracker = Watch::new(Thresholds::default(), 30.0);
         let mut name = "";
         for second in 0..15 {
             let mut sample = waiting(second, ready(second), 12.0, 0);
@@ -174,7 +174,7 @@ fn one_burst_is_not_falling_behind() {
 #[test]
 fn jobs_that_arrive_in_a_pause_are_not_falling_behind() {
     let after = |ready: fn(u64) -> u64| {
-        let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+        let mut tracker = Watch::new(Thresholds::default(), 30.0);
         let mut name = "";
         for second in 0..15 {
             let mut sample = waiting(second, ready(second), 12.0, 0);

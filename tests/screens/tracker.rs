@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta};
 use pgwake::config::Thresholds;
-use pgwake::diagnosis::Tracker;
+use pgwake::diagnosis::Watch;
 use pgwake::model::{NotifyLock, Reading, Sample};
 
 fn blocked(t: i64) -> Sample {
@@ -15,7 +15,7 @@ fn blocked(t: i64) -> Sample {
 
 /// Takes a sample at each of `times`, and returns the second at which an alert first fires.
 fn fires(times: &[i64]) -> Option<i64> {
-    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    let mut tracker = Watch::new(Thresholds::default(), 30.0);
     times.iter().copied().find(|t| tracker.observe(&blocked(*t), None).iter().any(|c| c.fired))
 }
 
@@ -29,7 +29,7 @@ fn a_gap_between_samples_does_not_count_towards_an_alert() {
 
 #[test]
 fn queues_do_not_share_their_alerts() {
-    let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    let mut tracker = Watch::new(Thresholds::default(), 30.0);
     (0..9).for_each(|t| drop(tracker.observe(&blocked(t), None)));
     let other = Sample { queue: "outbox".into(), ..blocked(9) };
     tracker.observe(&other, None);

@@ -29,7 +29,6 @@ pub fn metrics() -> String {
         "# Metrics\n\n\
          The metrics that `pgwake metrics` exports to Prometheus. [Monitoring](../verdict.md#page-through-prometheus) says how to set it up.\n\n\
          When a value isn't known, its metric is missing. It's never exported as 0.\n\n\
-         The label `ledger` is the older name of `queue`, and has the same value. It's there for existing rules, so use `queue`.\n\n\
          | metric | kind | labels | meaning |\n|---|---|---|---|\n",
     );
     for f in FAMILIES {

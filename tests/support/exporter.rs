@@ -141,14 +141,5 @@ impl Drop for Exporter {
 
 /// The value of a series. `series` is its name and labels, exactly as the page prints them.
 pub fn value(page: &str, series: &str) -> Option<f64> {
-    without_old_label(page).lines().find_map(|l| l.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
-}
-
-/// Removes the label `ledger`, which repeats `queue` at the end of the labels.
-fn without_old_label(page: &str) -> String {
-    let shorten = |line: &str| {
-        let (before, label) = line.split_once(",ledger=\"")?;
-        Some(format!("{before}}}{}", label.rsplit_once('}')?.1))
-    };
-    page.lines().map(|line| shorten(line).unwrap_or_else(|| line.to_owned()) + "\n").collect()
+    page.lines().find_map(|l| l.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
 }

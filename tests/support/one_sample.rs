@@ -1,6 +1,6 @@
 //! The figures of one sample, for tests of a profile's SQL. `status` watches for seconds, because a verdict needs rates.
 
-use pgwake::diagnosis::Tracker;
+use pgwake::diagnosis::Watch;
 use pgwake::sampler::Sampler;
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ pub fn figures(db: &Db) -> Value {
 #[tokio::main(flavor = "current_thread")]
 async fn read(db: &Db) -> Value {
     let setup = patient(db.conninfo());
-    let tracker = Tracker::new(setup.thresholds, 30.0);
+    let tracker = Watch::new(setup.thresholds, 30.0);
     let mut sampler = Box::pin(Sampler::connect(setup)).await.unwrap();
     let samples = Box::pin(sampler.sample()).await.unwrap();
     pgwake::export::status(sampler.server(), &samples, &tracker)

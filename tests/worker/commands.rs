@@ -74,7 +74,7 @@ async fn a_command_gets_the_payload_on_stdin_and_job_details_in_its_environment(
         fs::read_to_string(out).unwrap(),
         format!(
             "{{\"to\": 7}}\nPGWAKE_ATTEMPT=1\nPGWAKE_IDEMPOTENCY_KEY={key}\nPGWAKE_JOB_ID={id}\n\
-             PGWAKE_JOB_TYPE=mail\nPGWAKE_LEDGER=jobs\nPGWAKE_MAX_ATTEMPTS=5\nPGWAKE_QUEUE=jobs\n\
+             PGWAKE_JOB_TYPE=mail\nPGWAKE_MAX_ATTEMPTS=5\nPGWAKE_QUEUE=jobs\n\
              PGWAKE_SCAN_REASON=startup\n"
         )
     );

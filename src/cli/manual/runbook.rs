@@ -16,7 +16,7 @@ pub struct RunbookArgs {
 pub(in crate::cli) fn run(connect: &Connect, args: &RunbookArgs) -> Outcome {
     let keys = settings::load(connect)?.settings.keys;
     let Some(name) = &args.name else { return print(&document(&keys)) };
-    let Some(alert) = FINDINGS.iter().find(|a| a.name == name || a.old_name == Some(name.as_str())) else {
+    let Some(alert) = FINDINGS.iter().find(|a| a.name == name) else {
         let known: Vec<&str> = FINDINGS.iter().map(|a| a.name).collect();
         let name = clean(name);
         return Err(Failure::usage(format!(

@@ -6,7 +6,6 @@ use crate::text::{age, percent};
 
 finding! {
     name: "claims-empty",
-    old_name: "claim-success",
     title: "claims return no jobs",
     when_over: "claims no longer come back empty",
     fires_when: "less than 90 % of [claims get jobs](claims-and-reconnects.md#claim-success)",

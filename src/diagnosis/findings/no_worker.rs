@@ -1,7 +1,7 @@
 //! Jobs are due, and nobody works on them.
 
 use super::{
-    Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, figures, finding, scheduled_overdue,
+    Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, finding, scheduled_overdue,
 };
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
@@ -16,7 +16,7 @@ finding! {
     title: "no worker alive",
     when_over: "jobs no longer wait without a worker",
     fires_when: "jobs are due, no worker is alive or probably none is, and work has stopped. At once if the queue never had one",
-    gauge: Gauge::YieldsTo(figures::UNATTENDED.name),
+    gauge: Gauge::None,
     policy: Policy::Cause,
     kind: Kind::NoWorker,
     lasts: Lasts::Fact,

@@ -6,7 +6,6 @@ use crate::text::{age, percent};
 
 finding! {
     name: "notify-queue-fills",
-    old_name: "queue-full",
     title: "notification queue fills",
     when_over: "the notification queue no longer fills",
     fires_when: "30 % of the notification queue is in use",

@@ -6,7 +6,6 @@ use crate::text::percent;
 
 finding! {
     name: "notify-queue-grows",
-    old_name: "queue-usage",
     title: "notification queue grows",
     when_over: "the notification queue no longer grows",
     fires_when: "10 % of the notification queue has been in use for 10 min",

@@ -6,7 +6,6 @@ use crate::text::age;
 
 finding! {
     name: "reconnect-slow",
-    old_name: "recovery",
     title: "reconnecting is slow",
     when_over: "reconnecting is no longer slow",
     fires_when: "after losing its LISTEN connection, a worker takes more than 60 s (p95) to reconnect and \

@@ -16,8 +16,6 @@ pub struct Figure {
     pub read: fn(&Sample) -> Reading<Option<f64>>,
     /// Default warning and critical ranges.
     pub limits: fn(&Thresholds) -> (Option<Range>, Option<Range>),
-    /// An earlier name. Monitoring systems may still use it.
-    pub(in crate::diagnosis) old_name: Option<&'static str>,
     /// Whether the figure is the same for all queues, so that a problem with it is reported only once.
     pub(in crate::diagnosis) is_server_wide: bool,
     /// Whether it needs only the list of other sessions, which hosted servers may keep from ordinary roles.
@@ -91,8 +89,6 @@ impl Source {
 pub(crate) struct Metric {
     pub name: &'static str,
     pub help: &'static str,
-    /// An earlier name. It's exported too, for alert rules that use it.
-    pub old_name: Option<&'static str>,
 }
 
 #[derive(Clone, Copy)]
@@ -161,24 +157,8 @@ impl Row {
         limits: fn(&Thresholds) -> Limits,
     ) -> Self {
         let (unit, read, is_server_wide) = (self.source.unit(), self.read, self.is_of_server);
-        let figure = Figure {
-            name,
-            title,
-            unit,
-            read,
-            limits,
-            old_name: None,
-            is_server_wide,
-            needs_sessions: false,
-        };
+        let figure = Figure { name, title, unit, read, limits, is_server_wide, needs_sessions: false };
         Self { check: Some((place, figure)), ..self }
-    }
-
-    pub(super) const fn formerly_in_check(mut self, name: &'static str) -> Self {
-        if let Some((_, figure)) = &mut self.check {
-            figure.old_name = Some(name);
-        }
-        self
     }
 
     pub(super) const fn needing_sessions(mut self) -> Self {
@@ -189,14 +169,7 @@ impl Row {
     }
 
     pub(super) const fn in_metrics(self, name: &'static str, help: &'static str) -> Self {
-        Self { metric: Some(Metric { name, help, old_name: None }), ..self }
-    }
-
-    pub(super) const fn formerly_in_metrics(mut self, name: &'static str) -> Self {
-        if let Some(metric) = &mut self.metric {
-            metric.old_name = Some(name);
-        }
-        self
+        Self { metric: Some(Metric { name, help }), ..self }
     }
 
     pub(super) const fn or_zero(self) -> Self {
@@ -204,7 +177,7 @@ impl Row {
     }
 
     pub(super) const fn with_flag(self, name: &'static str, help: &'static str) -> Self {
-        Self { capped: Some(Metric { name, help, old_name: None }), ..self }
+        Self { capped: Some(Metric { name, help }), ..self }
     }
 
     /// The jobs of a state have its word everywhere.

@@ -5,12 +5,11 @@ pub use super::figure_row::{Figure, Unit};
 pub(crate) use super::figure_row::{Metric, Row, Source};
 use crate::config::Thresholds;
 use crate::diagnosis::Range;
-use crate::model::{Reading, Sample};
 use Source::{Count, Jobs, Milliseconds, Rate, Reconnects, Seconds, Share};
 
 impl Figure {
     pub fn find(name: &str) -> Option<&'static Self> {
-        FIGURES.iter().chain([&UNATTENDED]).find(|f| f.name == name)
+        FIGURES.iter().find(|f| f.name == name)
     }
 }
 
@@ -42,9 +41,8 @@ pub(crate) const TABLE: &[Row] = &[
     row!(Jobs(|s| Some(&s.counts.ready))).of_state("ready").in_check(0, "ready", "ready", no_limits),
     row!(Seconds(|s| s.vitals.oldest_ready.clone()))
         .in_json("oldest_ready_job_age_seconds")
-        .in_check(1, OLDEST, "oldest ready", |t| tenfold(t.oldest_ready_s)).formerly_in_check("oldest_ready")
+        .in_check(1, OLDEST, "oldest ready", |t| tenfold(t.oldest_ready_s))
         .in_metrics("pgwake_oldest_ready_job_age_seconds", "Age of the oldest ready job, or 0 if none is ready.").or_zero()
-        .formerly_in_metrics("pgwake_oldest_ready_seconds")
         .with_flag("pgwake_oldest_ready_job_age_capped", "1 if a job may be older than pgwake_oldest_ready_job_age_seconds says, because that is a lower bound or an estimate."),
     row!(Jobs(|s| Some(&s.counts.scheduled))).of_state("scheduled").beside_ready("scheduled"),
     row!(Seconds(|s| s.next_scheduled.clone()))
@@ -69,14 +67,12 @@ pub(crate) const TABLE: &[Row] = &[
         .in_metrics("pgwake_notification_queue_usage_ratio", "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail."),
     row!(Share(|s| s.vitals.claim_success.clone()))
         .in_json("claim_success_rate")
-        .in_check(7, CLAIM_SUCCESS, "claim success", no_limits).formerly_in_check("claim_success")
-        .in_metrics("pgwake_claim_success_rate", "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.")
-        .formerly_in_metrics("pgwake_claim_success_ratio"),
+        .in_check(7, CLAIM_SUCCESS, "claim success", no_limits)
+        .in_metrics("pgwake_claim_success_rate", "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims."),
     row!(Seconds(|s| s.vitals.recovery_p95.clone()))
         .in_json("reconnect_recovery_seconds")
-        .in_check(9, RECOVERY, "recovery time", |t| tenfold(t.recovery_p95_s)).formerly_in_check("recovery_p95")
-        .in_metrics("pgwake_reconnect_recovery_seconds", "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute.")
-        .formerly_in_metrics("pgwake_recovery_p95_seconds"),
+        .in_check(9, RECOVERY, "recovery time", |t| tenfold(t.recovery_p95_s))
+        .in_metrics("pgwake_reconnect_recovery_seconds", "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute."),
     row!(Reconnects(|s| s.vitals.reconnects.clone())).in_json("reconnects"),
     row!(Rate(|s| s.flow.arrived.clone()))
         .in_json("arrived_per_second")
@@ -117,7 +113,8 @@ pub(crate) const TABLE: &[Row] = &[
 
 /// The figures of `check`, in the order of the performance data.
 pub const FIGURES: &[Figure] = &{
-    let mut all = [UNATTENDED; of_check(&mut [])];
+    let filler = TABLE[0].check.unwrap().1;
+    let mut all = [filler; of_check(&mut [])];
     of_check(&mut all);
     all
 };
@@ -135,25 +132,4 @@ const fn of_check(all: &mut [Figure]) -> usize {
         row += 1;
     }
     count
-}
-
-/// Ready jobs while no worker is alive. Earlier checks set limits on it, in place of the finding `no-worker`.
-pub(in crate::diagnosis) const UNATTENDED: Figure = Figure {
-    name: "unattended",
-    title: "unattended",
-    unit: Unit::Count,
-    read: unattended,
-    limits: no_limits,
-    old_name: None,
-    is_server_wide: false,
-    needs_sessions: false,
-};
-
-fn unattended(s: &Sample) -> Reading<Option<f64>> {
-    let alive = s.workers_alive();
-    if alive.current() == Some(&0) {
-        s.counts.ready.map(|jobs| Some(*jobs as f64))
-    } else {
-        alive.map(|_| Some(0.0))
-    }
 }

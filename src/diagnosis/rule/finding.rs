@@ -34,8 +34,6 @@ pub struct Finding {
     pub figure: Option<&'static str>,
     /// Completes "it fires when" in the manual's table of alerts.
     pub(in crate::diagnosis) fires_when: &'static str,
-    /// An earlier name, which the annotations of alert rules may use.
-    pub(crate) old_name: Option<&'static str>,
     pub(in crate::diagnosis) judge: fn(Facts<'_>) -> Judged,
     pub(in crate::diagnosis) lasts: Lasts,
     pub(in crate::diagnosis) began: Began,
@@ -55,11 +53,10 @@ pub struct Finding {
 }
 
 /// Declares a module's finding. Expects a `judge` function in the module and the runbook `<name>.md` next to it.
-/// Only `old_name` may be left out, so that no finding gets a default that nobody thought about.
+/// No field may be left out, so that no finding gets a default that nobody thought about.
 macro_rules! finding {
     (
         name: $name:literal,
-        $(old_name: $old_name:literal,)?
         title: $title:literal,
         when_over: $when_over:literal,
         fires_when: $fires_when:literal,
@@ -72,7 +69,6 @@ macro_rules! finding {
             use $crate::diagnosis::rule::{kind::Kind, policy::Policy};
             Finding {
                 name: $name,
-                old_name: [$(Some($old_name),)? None][0],
                 title: $title,
                 when_over: $when_over,
                 fires_when: $fires_when,
@@ -167,8 +163,6 @@ pub(in crate::diagnosis) enum Gauge {
     Compares(&'static str),
     /// It gives the figure its level on the screen, but goes by other evidence, too.
     Explains(&'static str),
-    /// `check` leaves the finding out if the user has set a range for the figure.
-    YieldsTo(&'static str),
     /// A harm that gives the figure its level on the screen. In `check`, the user's critical range replaces it.
     Harm(&'static str),
 }

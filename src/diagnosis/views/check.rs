@@ -11,7 +11,7 @@ use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::rank;
 use crate::diagnosis::findings::oldest_ready;
 use crate::diagnosis::findings::{is_of_all_databases, is_server_wide};
-use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, UNATTENDED, Unit, WORKERS};
+use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, Unit, WORKERS};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
 use crate::diagnosis::state::facts::{Facts, quantity};
@@ -31,7 +31,6 @@ pub struct Ranges {
 /// Parses `NAME=RANGE`. Errors are one line. For an unknown name, the error lists the valid names.
 pub fn parse_range(text: &str) -> Result<(String, Range), String> {
     let (name, range) = text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=RANGE"))?;
-    let name = FIGURES.iter().find(|f| f.old_name == Some(name)).map_or(name, |f| f.name);
     if Figure::find(name).is_none() {
         let names: Vec<&str> = FIGURES.iter().map(|f| f.name).collect();
         return Err(format!("no figure is called {name:?}; there are {}", names.join(", ")));
@@ -143,7 +142,7 @@ pub(in crate::diagnosis) fn find_problems(
         problems.said = Said::default();
         let first = problems.all.len();
         check_findings(sample, &is_new, tracker, ranges, &mut problems);
-        for figure in FIGURES.iter().chain([&UNATTENDED]) {
+        for figure in FIGURES {
             let known = problems.all.len();
             data.push(check_figure(sample, figure, tracker, ranges, &mut problems));
             if (at > 0 || !with_server) && figure.is_server_wide {
@@ -195,10 +194,6 @@ fn is_replaced(finding: &Finding, facts: Facts<'_>, ranges: &Ranges) -> bool {
         // No figure has the time of a claim that hasn't ended.
         Gauge::Compares(CLAIM_P99) => !sample.activity.slow_claims.is_current(),
         Gauge::Compares(_) => true,
-        Gauge::YieldsTo(figure) => {
-            (has(&ranges.warning, figure) || has(&ranges.critical, figure))
-                && Figure::find(figure).is_some_and(|figure| (figure.read)(sample).is_current())
-        }
         Gauge::Explains(_) | Gauge::None => false,
     }
 }
@@ -394,9 +389,7 @@ fn check_figure(
         }
         _ => {}
     }
-    let labels = std::iter::once(name).chain(figure.old_name.map(|old| format!("{} {old}", sample.queue)));
-    let value = shown.current().copied().flatten();
-    labels.map(|label| datum(&label, figure, value, warning, critical)).collect::<Vec<_>>().join(" ")
+    datum(&name, figure, shown.current().copied().flatten(), warning, critical)
 }
 
 /// The sample with what was really counted in place of each estimated count.

@@ -210,13 +210,11 @@ impl Watcher {
         Some(row.quieting(self.watch.facts(&self.sample))?.lines.join("\n"))
     }
 
-    /// Without the label `ledger`, which repeats `queue`.
     pub(super) fn metrics(&mut self) -> String {
         self.watch.link = LinkState::Up;
         let server = r#"{"address": "", "version": "15", "role": "primary", "pid": 1, "queues": []}"#;
         self.watch.server = serde_json::from_str(server).map(Some).unwrap();
         render(&self.watch, Duration::from_secs(self.sample.taken_at.timestamp() as u64))
-            .replace(",ledger=\"jobs\"", "")
     }
 
     /// The named queues for which a harm's alert fires.

@@ -12,8 +12,6 @@ pub struct Family {
     pub labels: &'static [&'static str],
     pub help: &'static str,
     pub(super) value: Value,
-    /// An earlier name of a gauge. It's exported too, for alert rules that use it.
-    pub(super) old_name: Option<&'static str>,
     /// Whether it's the same for all databases of a server.
     pub(super) is_of_server: bool,
     pub(super) is_in_fleet: bool,
@@ -52,15 +50,7 @@ impl Family {
 }
 
 const fn metric(name: &'static str, labels: &'static [&'static str], help: &'static str) -> Family {
-    Family {
-        name,
-        labels,
-        help,
-        value: Value::Other,
-        old_name: None,
-        is_of_server: false,
-        is_in_fleet: true,
-    }
+    Family { name, labels, help, value: Value::Other, is_of_server: false, is_in_fleet: true }
 }
 
 fn flag(on: bool) -> Option<f64> {
@@ -100,13 +90,10 @@ const fn of_figures(all: &mut [Family]) -> usize {
     let (mut row, mut count) = (0, 0);
     while row < TABLE.len() * 2 {
         let Row { metric: of_value, capped, is_of_server, .. } = TABLE[row / 2];
-        if let Some(Metric { name, help, old_name }) = if row % 2 == 0 { of_value } else { capped } {
+        if let Some(Metric { name, help }) = if row % 2 == 0 { of_value } else { capped } {
             if count < all.len() {
-                all[count] = Family {
-                    old_name,
-                    is_of_server,
-                    ..metric(name, if is_of_server { NONE } else { QUEUE }, help)
-                };
+                all[count] =
+                    Family { is_of_server, ..metric(name, if is_of_server { NONE } else { QUEUE }, help) };
             }
             count += 1;
         }

@@ -63,13 +63,8 @@ impl Page {
             Some(source) => vec![("target", source.target.as_str()), ("server", source.address.as_str())],
         };
         let escaped = |v: &str| v.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
-        let pairs = || family.labels.iter().copied().zip(labels.iter().copied());
-        let old_label = pairs().filter(|(label, _)| *label == "queue").map(|(_, queue)| ("ledger", queue));
-        let pairs = place
-            .into_iter()
-            .chain(pairs())
-            .chain(old_label)
-            .map(|(label, v)| format!("{label}=\"{}\"", escaped(v)));
+        let own = family.labels.iter().copied().zip(labels.iter().copied());
+        let pairs = place.into_iter().chain(own).map(|(label, v)| format!("{label}=\"{}\"", escaped(v)));
         let pairs = pairs.collect::<Vec<_>>().join(",");
         let labels = if pairs.is_empty() { pairs } else { format!("{{{pairs}}}") };
         let _ = writeln!(self.lines.entry(family.name).or_default(), "{name}{labels} {value}");
@@ -114,16 +109,7 @@ impl Page {
             let lines = self.lines.get(f.name)?;
             Some(format!("# HELP {0} {1}\n# TYPE {0} {2}\n{lines}", f.name, f.help, f.kind()))
         });
-        let old = FAMILIES.iter().filter_map(|family| {
-            let name = family.name;
-            let old = family.old_name?;
-            let lines = self.lines.get(name)?.lines().map(|line| line.replacen(name, old, 1) + "\n");
-            Some(format!(
-                "# HELP {old} The same as {name}.\n# TYPE {old} gauge\n{}",
-                lines.collect::<String>()
-            ))
-        });
-        filled.chain(old).collect()
+        filled.collect()
     }
 }
 

@@ -120,7 +120,6 @@ impl Exec {
         for (name, value) in [
             ("PGWAKE_QUEUE", Some(job.queue.clone())),
             // The pre-release name of PGWAKE_QUEUE.
-            ("PGWAKE_LEDGER", Some(job.queue.clone())),
             ("PGWAKE_JOB_ID", Some(job.id.clone())),
             ("PGWAKE_JOB_TYPE", Some(job.job_type.clone())),
             ("PGWAKE_JOB_KEY", job.key.clone()),

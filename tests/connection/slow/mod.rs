@@ -8,6 +8,7 @@ mod listen;
 mod login_rules;
 mod outages;
 mod poolers;
+mod ssl_switch;
 mod standby;
 mod throwaway;
 mod tls;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use pgwake::config::Settings;
 use pgwake::demo::DemoOptions;
-use pgwake::diagnosis::{Tracker, find};
+use pgwake::diagnosis::{Watch, find};
 use pgwake::model::Wake;
 use pgwake::postgres::{ListenConfig, Listener};
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
@@ -47,7 +47,7 @@ pub struct Watched {
     pub sampler: Sampler,
     slow: SlowSampler,
     slow_at: Instant,
-    pub tracker: Tracker,
+    pub tracker: Watch,
     _listener: Listener,
     wakes: broadcast::Receiver<Wake>,
 }
@@ -84,7 +84,7 @@ impl Watched {
             slow: SlowSampler::new(setup),
             // The dashboard runs slow passes in the background. Here they would delay the first samples.
             slow_at: Instant::now() + settings.sampling.slow_interval / 3,
-            tracker: Tracker::new(settings.thresholds, settings.worker.fallback.as_secs_f64()),
+            tracker: Watch::new(settings.thresholds, settings.worker.fallback.as_secs_f64()),
             settings,
             wakes: listener.wakes(),
             _listener: listener,

@@ -10,4 +10,5 @@ mod new_profiles;
 mod refusals;
 mod repeated_ids;
 mod row_locks;
+mod services;
 mod writes;

@@ -5,6 +5,7 @@ mod far_away;
 mod faults;
 mod leases;
 mod locks;
+mod refused_results;
 mod results;
 mod rewinds;
 mod slow_links;

@@ -6,4 +6,5 @@ mod doctor_decay;
 mod doctor_fixes;
 mod doctor_queues;
 mod drain_rights;
+mod old_roles;
 mod roles;

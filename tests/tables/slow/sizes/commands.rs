@@ -35,16 +35,8 @@ async fn what_could_not_be_read_is_unknown_and_names_the_index() {
     let table = history().await;
     says(&table.run(Whole, &["check"]), 0, "0 ready");
     says(&table.run(Part, &["check"]), 3, "add: create index concurrently on");
-    says(
-        &table.run(Part, &["metrics", "--once"]),
-        0,
-        "pgwake_waiting_unknown{queue=\"email_queue\",ledger=\"email_queue\"} 1",
-    );
-    says(
-        &table.run(Whole, &["metrics", "--once"]),
-        0,
-        "pgwake_waiting_unknown{queue=\"email_queue\",ledger=\"email_queue\"} 0",
-    );
+    says(&table.run(Part, &["metrics", "--once"]), 0, "pgwake_waiting_unknown{queue=\"email_queue\"} 1");
+    says(&table.run(Whole, &["metrics", "--once"]), 0, "pgwake_waiting_unknown{queue=\"email_queue\"} 0");
     assert_eq!(json(&table.run(Part, &["status", "--json"]))["queues"][0]["diagnosis"]["name"], "unknown");
 }
 
@@ -54,10 +46,10 @@ async fn a_fleet_and_a_new_exporter_see_a_backlog() {
     let pattern = format!("--fleet={}", table.db.name);
     says(&table.run(Part, &["check", "--each-database", &pattern]), 2, "probably no worker");
     let page = table.run(Part, &["metrics", "--once"]);
-    says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"ready\",ledger=\"oban\"} 1");
-    says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"running\",ledger=\"oban\"} 0");
-    says(&page, 0, "pgwake_oldest_ready_job_age_capped{queue=\"oban\",ledger=\"oban\"} 1");
-    let name = "pgwake_oldest_ready_job_age_seconds{queue=\"oban\",ledger=\"oban\"} ";
+    says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"ready\"} 1");
+    says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"running\"} 0");
+    says(&page, 0, "pgwake_oldest_ready_job_age_capped{queue=\"oban\"} 1");
+    let name = "pgwake_oldest_ready_job_age_seconds{queue=\"oban\"} ";
     let age: f64 = page.out.lines().find_map(|line| line.strip_prefix(name)).unwrap().parse().unwrap();
     assert!((2_400.0..3_600.0).contains(&age), "{age}");
 }
@@ -153,12 +145,8 @@ async fn a_flood_that_was_given_up_does_not_crowd_out_the_failed_jobs() {
     let failures = run(&["job", "failures"]).out;
     assert!(failures.lines().nth(1).unwrap().starts_with("  no currency: 40 jobs"), "{failures}");
     let page = run(&["metrics", "--once"]);
-    says(
-        &page,
-        0,
-        "pgwake_jobs{queue=\"graphile-worker\",state=\"failed\",ledger=\"graphile-worker\"} 30040",
-    );
-    says(&page, 0, "pgwake_given_up_jobs{queue=\"graphile-worker\",ledger=\"graphile-worker\"} 30000");
+    says(&page, 0, "pgwake_jobs{queue=\"graphile-worker\",state=\"failed\"} 30040");
+    says(&page, 0, "pgwake_given_up_jobs{queue=\"graphile-worker\"} 30000");
 }
 
 #[tokio::test]

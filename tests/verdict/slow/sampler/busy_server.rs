@@ -1,7 +1,7 @@
 //! A slow server gets fewer readings, and the same figures. Views stand in for it: their reads sleep or time out.
 
 use pgwake::config::{Sampling, Thresholds};
-use pgwake::diagnosis::{Level, Tracker};
+use pgwake::diagnosis::{Level, Watch};
 use pgwake::model::{JobState, Quality, Sample, Trouble};
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup};
@@ -115,7 +115,7 @@ async fn what_is_read_from_a_mark_on_is_a_lower_bound_and_never_healthy() {
     })
     .await;
     assert_eq!(marked.vitals.oldest_ready.quality(), Quality::AtLeast);
-    let tracker = Tracker::new(Thresholds::default(), 30.0);
+    let tracker = Watch::new(Thresholds::default(), 30.0);
     assert!(tracker.diagnose(&marked).level > Level::Ok);
     let status = pgwake::export::status(sampler.server(), &[marked], &tracker);
     assert_eq!(status["queues"][0]["oldest_ready_job_age_seconds"]["quality"], "at_least");

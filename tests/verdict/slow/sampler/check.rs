@@ -26,8 +26,7 @@ async fn check_reports_ok_then_late_jobs_then_no_worker() {
     assert!(calm.out.contains("'jobs queue_usage'=0%;10;30;0;100"), "{}", calm.out);
     assert_eq!(
         calm.out.matches("'jobs ").count(),
-        // Three figures also have an earlier name, and `unattended` has only that.
-        pgwake::diagnosis::figures::FIGURES.len() + 4,
+        pgwake::diagnosis::figures::FIGURES.len(),
         "{}",
         calm.out
     );
@@ -45,8 +44,6 @@ async fn check_reports_ok_then_late_jobs_then_no_worker() {
     says(&check(&[]), 1, "jobs: oldest ready job is late, 1 ready, the oldest for ");
     says(&check(&["--critical", "oldest_ready_job_age=65"]), 2, "jobs oldest_ready_job_age ");
     says(&check(&["--warning", "oldest_ready_job_age=600"]), 0, "jobs: 1 ready, oldest ");
-    // The figure's old name still works.
-    says(&check(&["--critical", "oldest_ready=65"]), 2, "jobs oldest_ready_job_age ");
     says(&check(&["--warning", "oldest_ready_job_age=@60:600"]), 1, "(@60:600)");
     sql(&client, "update pgwake.workers set seen_at = now() - interval '1 min'").await;
     // A cause only warns, until work has stopped for five minutes.

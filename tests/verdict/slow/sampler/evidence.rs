@@ -11,7 +11,7 @@ use crate::support::{DEADLINE, Db, backend_pid, database_on, premigrated, wait_u
 use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
 use pgwake::demo::{Options, Server};
-use pgwake::diagnosis::Tracker;
+use pgwake::diagnosis::Watch;
 use pgwake::export;
 use pgwake::model::*;
 use pgwake::operations::Operator;
@@ -35,8 +35,8 @@ impl Look {
         export::status(&self.server, &self.samples, &self.tracker())["queues"][0].clone()
     }
 
-    fn tracker(&self) -> Tracker {
-        let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+    fn tracker(&self) -> Watch {
+        let mut tracker = Watch::new(Thresholds::default(), 30.0);
         self.backlogs.iter().cloned().for_each(|backlog| tracker.set_backlog(backlog));
         self.samples.iter().for_each(|sample| drop(tracker.observe(sample, None)));
         tracker

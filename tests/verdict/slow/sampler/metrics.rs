@@ -157,7 +157,7 @@ async fn a_queue_whose_name_has_quotes_is_escaped() {
     let ran =
         program::run(&["metrics", "--once", db.conninfo(), "--profile", file.to_str().unwrap()], &[], "");
     assert_eq!(ran.code, 0, "{}", ran.err);
-    let series = r#"pgwake_jobs{queue="a \"b\" \\c",state="ready",ledger="a \"b\" \\c"} 0"#;
+    let series = r#"pgwake_jobs{queue="a \"b\" \\c",state="ready"} 0"#;
     assert!(ran.out.contains(series), "{}", ran.out);
     // A line break in a channel name is replaced, so the series stays on one line.
     let channel = ran.out.lines().find(|l| l.starts_with("pgwake_wakeups_total{")).unwrap();

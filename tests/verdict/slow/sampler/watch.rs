@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
 use pgwake::demo::{Options, Server};
-use pgwake::diagnosis::{Tracker, Verdict, find};
+use pgwake::diagnosis::{self, Verdict, find};
 use pgwake::export;
 use pgwake::model::{Event, Link, Now, Sample};
 use pgwake::sampler::{Sampler, Setup};
@@ -39,7 +39,7 @@ pub async fn terminate(admin: &Client, victim: Client) {
 
 pub struct Watch {
     sampler: Sampler,
-    tracker: Tracker,
+    tracker: diagnosis::Watch,
     app: App,
     began: Instant,
     /// The screen's clock. It stands still between passes, so that the figures never look stale.
@@ -57,7 +57,7 @@ impl Watch {
         let sampler = Box::pin(Sampler::connect(setup)).await.unwrap();
         let mut watch = Self {
             sampler,
-            tracker: Tracker::new(Thresholds::default(), 30.0),
+            tracker: diagnosis::Watch::new(Thresholds::default(), 30.0),
             app: App::new(Screen::new("here")),
             began: Instant::now(),
             now: Now { mono: Duration::ZERO, wall: chrono::Utc::now() },

@@ -1,11 +1,7 @@
-//! Services that ran with earlier commits run unchanged. At most, a warning names a safer setting.
+//! What `pgwake work` does with a profile that leaves things out, and with a job that another worker has taken over.
 
-use pgwake::demo::{Options, Server};
-
-use super::stored::migrated;
-use crate::certs::{Authority, Files, Wanted};
 use crate::program::{Ran, home, run};
-use crate::support::queue::{ask, run as sql};
+use crate::support::queue::{ask, migrated, run as sql};
 use crate::support::{self, Db, database};
 
 const HOOKS: &str = "
@@ -83,49 +79,8 @@ async fn a_command_gets_its_row_without_a_writable_tmpdir() {
     );
 }
 
-#[test]
-fn an_applications_ssl_switch_checks_the_certificate_only_if_there_is_a_root() {
-    let shown = Authority::new("ca").issue(&Wanted { common_name: "db", ..Wanted::default() });
-    let files = vec![
-        ("server.crt".to_owned(), shown.cert.into_bytes()),
-        ("server.key".to_owned(), shown.key.into_bytes()),
-    ];
-    let settings = vec![("ssl".to_owned(), "on".to_owned())];
-    let server =
-        Server::start(Options { password: Some("pw".to_owned()), settings, files, ..support::in_memory() })
-            .unwrap();
-    let roots = Files::new();
-    let other = roots.write("other.crt", &Authority::new("other").pem());
-    let at = format!("postgres:pw@127.0.0.1:{}/postgres", server.port());
-    for string in [
-        format!("ecto://{at}?ssl=true"),
-        format!("postgres://{at}?ssl=1"),
-        format!("ecto://{at}?ssl=true&sslmode=require"),
-    ] {
-        let ran = run(&["migrate", &string], &[], "");
-        assert_eq!((ran.code, warnings_with(&ran, "sslrootcert")), (0, 1), "{ran:?}");
-        let checked = run(&["migrate", &string], &[("PGSSLROOTCERT", &other)], "");
-        assert!(checked.code != 0 && checked.err.contains("certificate was refused"), "{checked:?}");
-    }
-}
-
 fn psql() -> String {
     support::server().binaries().program("psql").display().to_string()
-}
-
-#[tokio::test]
-async fn a_refused_result_does_not_end_the_worker_of_pgwakes_own_queue() {
-    let db = migrated().await;
-    let client = db.connect().await;
-    let setup = "alter table pgwake.jobs add check (id <> 1 or status <> 'done' or attempts > 1);
-                 select pgwake.enqueue('t') from generate_series(1, 3)";
-    sql(&client, setup).await;
-    let options =
-        ["--queue", "jobs", "--until-empty", "--concurrency", "1", "--batch", "1", "--lease", "6s"];
-    let ran = run(&[&["work", "-d", db.conninfo()], &options[..], &["--", "true"]].concat(), &[], "");
-    let done = ask(&client, "select count(*) from pgwake.jobs where id > 1 and status = 'done'").await;
-    assert_eq!((done.unwrap().as_str(), ran.err.matches("result of job 1").count()), ("2", 1), "{ran:?}");
-    assert!(ran.code == 3 && ran.out.contains("not recorded 1"), "{ran:?}");
 }
 
 #[tokio::test]
@@ -155,24 +110,4 @@ async fn a_drain_succeeds_if_another_worker_has_taken_over_its_job() {
             .unwrap();
         drain(path.to_str().unwrap(), &format!("update {table} set {column} = {value}"));
     }
-}
-
-#[tokio::test]
-async fn profile_check_accepts_braces_wherever_the_server_does() {
-    let db = database().await;
-    sql(&db.connect().await, r#"create table notes (id int primary key, body text, "{tag}" text)"#).await;
-    let check = |condition: &str| {
-        let path = home().join(format!("{}.toml", db.name));
-        let profile = format!(
-            "table = 'notes'\nlimits = ['skips {{draft}}']\nsql.word = '{{draft}}'\nstates.ready = \'\'\'({condition})\'\'\'"
-        );
-        std::fs::write(&path, profile).unwrap();
-        run(&["profile", "check", "-d", db.conninfo(), path.to_str().unwrap()], &[], "")
-    };
-    let valid = check(
-        r#"t.body not like '%{draft}%' and t."{tag}" not in ($${a}$$, E'\' {b}', '\', ' {word}') /* {c} */"#,
-    );
-    assert_eq!(valid.code, 0, "{valid:?}");
-    let undefined = check("t.body <> '' and {is_draft}");
-    assert!(undefined.code == 1 && undefined.out.contains("{is_draft} isn't defined"), "{undefined:?}");
 }
