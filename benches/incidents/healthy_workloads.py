@@ -165,7 +165,7 @@ def paused(stage: Stage) -> None:
     stage.begin(traffic=[Job()] * 3)
     stage.watch(10)
     if stage.library is PGWAKE:
-        stage.processes.run("pause", ["pgwake", "pause", "--queue", "jobs", "--all", "--yes"])
+        stage.processes.run("pause", ["pgwake", "job", "pause", "--queue", "jobs", "--all", "--yes"])
     else:
         stage.processes.run("pause", stage.library.driver_command("pause", json.dumps("mail")))
     stage.wait(32)

@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::Args;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Stdin};
 
-use super::{Connect, Failure, Options, Outcome, open_queues, print, print_err};
+use super::{Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err};
 use crate::postgres::{Error, Purpose, Session, sqlstate};
-use crate::queue::{self, NewJob, Queue, Reach};
+use crate::queue::{self, NewJob, Queue};
 use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16, parse_long_time};
 
 #[derive(Debug, Args)]
@@ -50,7 +50,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
         check_json(&args.payload).map_err(|e| Failure::usage(format!("PAYLOAD: {e}")))?;
     }
     let session = Session::connect(&conninfo, Purpose::Command).await?;
-    let queue = choose_queue(open_queues(&conninfo, &session, &profiles, Reach::Change).await?)?;
+    let queue = choose_queue(open_queues_to_change(&conninfo, &session, &profiles).await?)?;
     let name = queue.name();
     if args.key.is_some() && !queue.has_key() {
         return Err(Failure::usage(format!(

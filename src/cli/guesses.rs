@@ -6,7 +6,8 @@ struct Guess {
     words: &'static str,
     /// What the person wants, after "to".
     aim: &'static str,
-    /// `{}` stands for the words that followed the guess, and `{options}` for all that did.
+    /// `{}` stands for the words that followed the guess, and `{options}` for all arguments that did, as a list takes them.
+    /// `{typed}` stands for the guess and its arguments as they are.
     command: &'static str,
     /// If there were none.
     placeholder: &'static str,
@@ -27,7 +28,10 @@ const RELEASE: &str =
 #[rustfmt::skip]
 const COMMANDS: &[Guess] = &[
     guess("search find grep lookup query", "find jobs", "pgwake job --find {}", "TEXT"),
-    guess("show get inspect describe explain", "see a job", "pgwake job {}", "ID"),
+    guess("show get inspect describe explain why", "see a job", "pgwake job {}", "ID"),
+    guess("leases", "see who runs which job", "pgwake job {typed}", ""),
+    guess("failures", "see why jobs have failed", "pgwake job {typed}", ""),
+    guess("release retry give-up run-now pause resume", "change jobs", "pgwake job {typed}", ""),
     guess("list ls jobs", "list jobs", "pgwake job --list{options}", ""),
     guess("failed errors dead", "see why jobs have failed", "pgwake job failures", ""),
     guess("running active holders", "see who runs which job", "pgwake job leases", ""),
@@ -54,6 +58,7 @@ const OPTIONS: &[Guess] = &[
     guess("--running --active", "choose running jobs", "--state running", ""),
     guess("--ready --pending --waiting", "choose jobs that are due", "--state ready", ""),
     guess("--status", "choose jobs by their state", "--state STATE", ""),
+    guess("--holder", "choose the jobs of one worker", "--worker NAME", ""),
     guess("--id --job --job-id", "name a job, give its id without an option", "pgwake job 4711", ""),
     guess("--force -f -y", "act without a question", "--yes", ""),
     guess("--db --database --url --dsn --database-url", "name the database", "-d NAME, or -d postgres://…", ""),
@@ -65,6 +70,10 @@ pub(super) fn about_command(word: &str, rest: &[String]) -> Option<String> {
     let found = find(COMMANDS, word)?;
     let is_secret = |arg: &String| holds_secret(arg) || arg.starts_with("--password");
     let rest = if rest.iter().any(is_secret) { &[] } else { rest };
+    if let Some(start) = found.command.strip_suffix("{typed}") {
+        let arguments: String = rest.iter().map(|arg| format!(" {}", quote_shell(&clean(arg)))).collect();
+        return Some(format!("to {}: {start}{word}{arguments}", found.aim));
+    }
     let words: Vec<&str> =
         rest.iter().map(String::as_str).take_while(|arg| !arg.starts_with('-')).collect();
     let argument =

@@ -6,12 +6,11 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::sleep;
 
-use super::{Connect, Failure, Options, Outcome, open_queues, print, print_err};
+use super::{Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err};
 use crate::doctor;
 use crate::model::Standing;
 use crate::postgres::{Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue;
-use crate::queue::Reach;
 use crate::queue::profile::Profile;
 use crate::text::{printable_sql, quote_literal};
 
@@ -79,7 +78,7 @@ pub(super) async fn run(connect: &Connect, args: MigrateArgs) -> Outcome {
                 .map(|name| Profile::find(name).map_err(Failure::failed))
                 .collect::<Result<_, _>>()?;
         }
-        for queue in open_queues(&conninfo, &session, &chosen, Reach::Change).await? {
+        for queue in open_queues_to_change(&conninfo, &session, &chosen).await? {
             queue::mark_scratch(&session, &queue).await?;
             print(&format!("queue {} is marked as scratch\n", queue.name()))?;
         }

@@ -41,7 +41,7 @@ use demo::drill;
 pub use failure::{Failure, Outcome};
 use logging::print_err;
 use manual::{completions, man, runbook};
-use opening::{connect_sampler, open_queues, open_sampler};
+use opening::{connect_sampler, open_queues, open_queues_to_change, open_sampler};
 use options::{Options, database_url, known_profiles, load_profile, settings, trust};
 use output::{print, print_to_reader, print_warnings};
 use runtime::{block_on, run_to_end, runtime};
@@ -130,7 +130,6 @@ fn run_command(cli: Cli) -> Outcome {
         Some(Command::Migrate(args)) => block_on(migrate::run(connect, args)),
         Some(Command::Status(args)) => block_on(status::run(connect, args)),
         Some(Command::Job(args)) => block_on(job::run(connect, args)),
-        Some(Command::OnJobs(command)) => block_on(job::run_command(connect, command)),
         Some(Command::Check(args)) => block_on(check::run(connect, args)),
         Some(Command::Doctor(args)) => block_on(doctor::run(connect, args)),
         Some(Command::Metrics(args)) => block_on(metrics::run(connect, args)),

@@ -4,7 +4,7 @@ use super::{Failure, print_warnings};
 use crate::operations::LocalAudit;
 use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, Queue, QueueError};
+use crate::queue::{self, Found, Queue, QueueError};
 use crate::sampler::{self, Sampler};
 
 pub(super) async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
@@ -32,28 +32,39 @@ pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Fail
     Err(if notes.is_empty() { failure } else { Failure { notes, ..failure } })
 }
 
-/// Opens the queues of these profiles. Fails if there are none.
+/// Opens the queues of these profiles, and warns of those that it can't open. Fails if there are none.
 pub(super) async fn open_queues(
     conninfo: &Conninfo,
     session: &Session,
     profiles: &[Profile],
-    reach: queue::Reach,
 ) -> Result<Vec<Queue>, Failure> {
-    let found = queue::find_within(session, profiles, &[], reach).await;
+    report(conninfo, session, find(session, profiles).await?)
+}
+
+/// Opens the queues that this role can use. A role that changes jobs is often meant to reach only some.
+pub(super) async fn open_queues_to_change(
+    conninfo: &Conninfo,
+    session: &Session,
+    profiles: &[Profile],
+) -> Result<Vec<Queue>, Failure> {
+    report(conninfo, session, Found { skipped: Vec::new(), ..find(session, profiles).await? })
+}
+
+async fn find(session: &Session, profiles: &[Profile]) -> Result<Found, QueueError> {
+    let found = queue::find_queues(session, profiles, &[]).await;
     // If there's no queue, the failure names such releases.
     if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
         print_warnings(&queue::release_warnings(session, profiles).await);
     }
-    let queue::Found { queues, mut skipped, unlisted, .. } = found?;
-    // A role that changes jobs is often meant to reach only some queues.
-    if reach == queue::Reach::Change {
-        skipped.clear();
-    }
-    print_warnings(&queue::Skipped::warnings(&skipped, session.left_out()));
-    print_warnings(crate::model::describe_unlisted(unlisted).as_slice());
-    if queues.is_empty() {
+    found
+}
+
+fn report(conninfo: &Conninfo, session: &Session, found: Found) -> Result<Vec<Queue>, Failure> {
+    print_warnings(&queue::Skipped::warnings(&found.skipped, session.left_out()));
+    print_warnings(crate::model::describe_unlisted(found.unlisted).as_slice());
+    if found.queues.is_empty() {
         Err(Failure::of_opening(QueueError::NoQueue(crate::text::clean(&conninfo.dbname)), conninfo))
     } else {
-        Ok(queues)
+        Ok(found.queues)
     }
 }

@@ -13,7 +13,7 @@ use super::{
 use crate::model::{JobAction, locker_name};
 use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::{BUILTIN, Profile};
-use crate::queue::{self, CheckedStatement, Queue, Reach, Rejected, WriteReview};
+use crate::queue::{self, CheckedStatement, Queue, Rejected, WriteReview};
 use crate::sampler::{LockedTable, locked_tables};
 use crate::text::{clean, counted, quote_shell};
 
@@ -140,7 +140,7 @@ async fn check_profiles(
     is_json: bool,
 ) -> Outcome {
     report_mistakes(session, profiles, is_json).await?;
-    let queues = open_queues(conninfo, session, profiles, Reach::Read).await?;
+    let queues = open_queues(conninfo, session, profiles).await?;
     let (mut is_refused, mut values) = (false, Vec::new());
     for queue in &queues {
         ensure_unlocked(session)?;

@@ -105,8 +105,6 @@ pub enum DemoError {
     NoListener,
     #[error("the worker doesn't listen")]
     NotListening,
-    #[error("this needs a throwaway server")]
-    NotOurs,
     #[error("the demo is ending")]
     Ending,
     #[error("the drill {0} couldn't be completed: {1}")]

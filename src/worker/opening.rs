@@ -152,7 +152,7 @@ async fn open_queues(
     if !names.is_empty() {
         return queue::open_named(session, profiles, names).await;
     }
-    let found = queue::find_within(session, profiles, &[], queue::Reach::Change).await?;
+    let found = queue::find_queues(session, profiles, &[]).await?;
     if let Some(text) = crate::model::describe_unlisted(found.unlisted) {
         sink.emit(Event::Note(Note { warn: true, text }));
     }

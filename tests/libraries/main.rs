@@ -140,10 +140,10 @@ fn one(
             is_released(&driver, &conninfo, &held, row)?;
         }
     } else {
-        row.found.push(("leases are told to be unknown", unknown(&["leases", "--json", &conninfo])));
+        row.found.push(("leases are told to be unknown", unknown(&["job", "leases", "--json", &conninfo])));
         row.found.push((
             "release is refused",
-            unknown(&["release", "--live", "--yes", "-d", &conninfo, &first]),
+            unknown(&["job", "release", "--live", "--yes", "-d", &conninfo, &first]),
         ));
     }
     let is_older = older::split(name).1.is_some();
@@ -243,7 +243,7 @@ fn counts_are(conninfo: &str, own: &Value) -> Result<String, String> {
 }
 
 fn leases_are(conninfo: &str, held: &[Job]) -> Result<String, String> {
-    let leases = json(&["leases", "--json", conninfo])?;
+    let leases = json(&["job", "leases", "--json", conninfo])?;
     let mut shown: Vec<String> = leases
         .as_array()
         .into_iter()
@@ -261,13 +261,13 @@ fn leases_are(conninfo: &str, held: &[Job]) -> Result<String, String> {
 }
 
 fn release(conninfo: &str, id: &str) -> Result<String, String> {
-    let ran = program::run(&["release", "--live", "--yes", "-d", conninfo, id], &[], "");
+    let ran = program::run(&["job", "release", "--live", "--yes", "-d", conninfo, id], &[], "");
     let said = format!("{}{}", ran.out, ran.err).trim().replace('\n', " · ");
     if ran.code == 0 { Ok(said) } else { Err(format!("exit {}: {said}", ran.code)) }
 }
 
 fn refuses(conninfo: &str, id: &str) -> Result<String, String> {
-    let ran = program::run(&["release", "--live", "--yes", "-d", conninfo, id], &[], "");
+    let ran = program::run(&["job", "release", "--live", "--yes", "-d", conninfo, id], &[], "");
     let said = format!("{}{}", ran.out, ran.err).trim().replace('\n', " · ");
     if ran.code == 1 && !said.is_empty() { Ok(said) } else { Err(format!("exit {}: {said}", ran.code)) }
 }

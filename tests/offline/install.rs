@@ -20,7 +20,7 @@ fn commands() -> Vec<clap::Command> {
 }
 
 fn with_commands(command: &clap::Command) -> Vec<clap::Command> {
-    let below = command.get_subcommands().filter(|c| !c.is_hide_set()).flat_map(with_commands);
+    let below = command.get_subcommands().flat_map(with_commands);
     std::iter::once(command.clone()).chain(below).collect()
 }
 
@@ -37,7 +37,7 @@ fn longs(command: &clap::Command) -> Vec<String> {
 }
 
 fn names() -> Vec<String> {
-    Cli::command().get_subcommands().filter(|c| !c.is_hide_set()).map(|c| c.get_name().to_owned()).collect()
+    Cli::command().get_subcommands().map(|c| c.get_name().to_owned()).collect()
 }
 
 fn completions(shell: &str) -> String {

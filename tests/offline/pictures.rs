@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use pgwake::cli::screenshot::{Picture, listed_pictures, parse_size};
+use pgwake::cli::screenshot::{Picture, parse_size};
 use pgwake::recording;
 use pgwake::text::parse_time;
+use pgwake::tui::Themes;
 use serde::Deserialize;
 
 /// Maximum size of a recording in the repository, in bytes.
@@ -24,12 +25,18 @@ fn names(folder: &Path, extension: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// What an animation needs of an entry in `pictures.toml`.
+/// A picture in `pictures.toml`.
 #[derive(Deserialize)]
 struct Entry {
+    /// A `*` stands for the theme.
     name: String,
     recording: String,
+    #[serde(default)]
+    keys: String,
     size: Option<String>,
+    /// `*` is every theme.
+    theme: Option<String>,
+    at: Option<String>,
     /// If there are frames, the picture is animated.
     #[serde(default)]
     frames: Vec<Frame>,
@@ -54,12 +61,29 @@ struct List {
 fn draw_pictures() -> Vec<(String, String)> {
     let recordings = folder("tests/recordings");
     let list = fs::read_to_string(recordings.join("pictures.toml")).unwrap();
-    let mut out = listed_pictures(&recordings).unwrap();
-    for entry in toml::from_str::<List>(&list).unwrap().picture.iter().filter(|e| !e.frames.is_empty()) {
+    let mut out = Vec::new();
+    for entry in toml::from_str::<List>(&list).unwrap().picture {
         let recording = fs::read(recordings.join(&entry.recording).with_extension("jsonl")).unwrap();
-        out.push((format!("{}.svg", entry.name), moving(entry, &recording)));
+        if !entry.frames.is_empty() {
+            out.push((format!("{}.svg", entry.name), moving(&entry, &recording)));
+            continue;
+        }
+        let wanted = entry.theme.as_deref().unwrap_or("dark");
+        for theme in Themes::built_in().names().filter(|name| wanted == "*" || wanted == *name) {
+            out.push((format!("{}.svg", entry.name.replace('*', theme)), still(&entry, theme, &recording)));
+        }
     }
     out
+}
+
+fn still(entry: &Entry, theme: &str, recording: &[u8]) -> String {
+    let picture = Picture {
+        keys: entry.keys.clone(),
+        size: parse_size(entry.size.as_deref().unwrap_or("120x36")).unwrap(),
+        theme: theme.to_owned(),
+        at: entry.at.as_deref().map(|at| parse_time(at).unwrap()),
+    };
+    picture.draw(recording::read(recording).unwrap()).unwrap()
 }
 
 /// Draws an SVG that shows the frames in a loop. Viewers who prefer reduced motion see only the first frame.

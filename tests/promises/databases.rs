@@ -329,6 +329,8 @@ fn assert_shown(commit: &str, db: &Db, when: &str) {
 }
 
 fn compare_output(db: &Db, Expected { command, prints }: &Expected) -> Vec<String> {
+    // The first commits had `leases` as a command of its own.
+    let command = if command.starts_with("leases") { format!("job {command}") } else { command.clone() };
     let args = [vec!["-d", db.conninfo()], command.split(' ').collect()].concat();
     let ran = run(&args, &[], "");
     match serde_json::from_str(&ran.out) {

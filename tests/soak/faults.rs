@@ -216,7 +216,11 @@ impl Breaker {
     async fn release(&self) -> String {
         let conninfo = self.scene.conninfo.clone();
         let run = move || {
-            program::run(&["release", "--expired", "--yes", "-d", &conninfo, "--profile", "jobs"], &[], "")
+            program::run(
+                &["job", "release", "--expired", "--yes", "-d", &conninfo, "--profile", "jobs"],
+                &[],
+                "",
+            )
         };
         let ran = tokio::task::spawn_blocking(run).await.unwrap();
         let errors = ran.err.lines().filter(|line| !line.starts_with("pgwake: warning: "));

@@ -40,7 +40,9 @@ impl Exporter {
 
     pub fn on(listen: &str, interval: &str, conninfo: &str, more: &[&str]) -> Self {
         let mut child = Command::new(env!("CARGO_BIN_EXE_pgwake"))
-            .args([&["metrics", "-d", conninfo, "--listen", listen, "--interval", interval], more].concat())
+            .args(
+                [&["metrics", "-d", conninfo, "--address", listen, "--interval", interval], more].concat(),
+            )
             .env("XDG_CONFIG_HOME", super::program::home().join(".config"))
             .stdin(Stdio::null())
             .stdout(Stdio::null())

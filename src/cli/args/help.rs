@@ -117,8 +117,7 @@ fn names_under(heading: &str, names: impl Iterator<Item = String>) -> String {
 }
 
 fn grouped(program: &Command) -> Vec<(&'static str, Vec<&Command>)> {
-    let mut rest: Vec<&Command> =
-        program.get_subcommands().filter(|command| !command.is_hide_set()).collect();
+    let mut rest: Vec<&Command> = program.get_subcommands().collect();
     let mut groups = Vec::new();
     for Group { heading, commands } in GROUPS {
         let mut members: Vec<&Command> =
@@ -212,7 +211,7 @@ mod tests {
     #[test]
     fn an_option_without_use_is_accepted_and_not_listed() {
         for (command, option) in
-            [("job release", "--careful"), ("release", "--cancelled"), ("tour", "--password")]
+            [("job release", "--careful"), ("job release", "--cancelled"), ("tour", "--password")]
         {
             let help = read(&format!("pgwake help {command}")).unwrap_err().to_string();
             assert!(help.contains("--config") && !help.contains(option), "{help}");

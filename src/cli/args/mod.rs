@@ -26,7 +26,6 @@ pub(super) use read::{MAIN_COMMANDS, meant_command};
     version = crate::model::BUILD,
     disable_help_flag = true,
     disable_help_subcommand = true,
-    mut_subcommands(job::hide_old_name),
     after_help = ENVIRONMENT
 )]
 pub struct Cli {
@@ -129,11 +128,7 @@ pub enum Command {
     /// Print the state of each queue, and what is wrong.
     Status(status::StatusArgs),
     /// Find jobs, say why one doesn't run, and release or retry them.
-    #[command(alias = "why")]
     Job(job::JobArgs),
-    /// Each command of `pgwake job` under its old name.
-    #[command(flatten)]
-    OnJobs(job::JobCommand),
     /// Print one line for a monitoring system.
     #[command(after_help = "Exit code 0 is OK, 1 WARNING, 2 CRITICAL and 3 UNKNOWN.")]
     Check(check::CheckArgs),

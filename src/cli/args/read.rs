@@ -14,24 +14,6 @@ use crate::text::{holds_secret, most_similar, without_secrets};
 /// Arguments in which a password is fine: connection strings, the payload and key of a job, and the worker's command.
 const MAY_HOLD_SECRET: [&str; 6] = ["conninfo", "dbname", "listen", "payload", "key", "command"];
 
-/// Commands that change nothing, so that `--read-only` in front of them holds.
-const ONLY_READ: [&str; 14] = [
-    "status",
-    "check",
-    "metrics",
-    "doctor",
-    "leases",
-    "failures",
-    "profile",
-    "config",
-    "runbook",
-    "replay",
-    "tour",
-    "screenshot",
-    "completions",
-    "man",
-];
-
 const MISPLACED: &str =
     "an argument that isn't a connection string contains a password; give the connection string with -d";
 
@@ -198,9 +180,7 @@ fn about_option(error: &clap::Error, args: &[OsString]) -> Option<clap::Error> {
 fn find_ignored(command: &Command, matches: &ArgMatches) -> Option<clap::Error> {
     let (name, inner) = matches.subcommand()?;
     let is_given = |arg: &&Arg| {
-        let is_harmless = arg.get_id() == "read_only" && ONLY_READ.contains(&name);
         !arg.is_global_set()
-            && !is_harmless
             && matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
     };
     let Some(arg) = command.get_arguments().find(is_given) else {
@@ -278,7 +258,12 @@ mod tests {
             ("-d shop find failed mail", "pgwake job --find 'failed mail'"),
             ("search postgres://me:secret@db-1/shop", "pgwake job --find TEXT"),
             ("drain outbox", "pgwake work --queue outbox -- COMMAND"),
-            ("release --stuck", "pgwake job release --live --worker NAME"),
+            ("release 7 --live -d shop", "to change jobs: pgwake job release 7 --live -d shop"),
+            ("leases --json", "pgwake job leases --json"),
+            ("retry 7 -d postgres://me:secret@db-1/shop", "pgwake job retry"),
+            ("why 7", "pgwake job 7"),
+            ("job release --holder w1", "--worker NAME"),
+            ("job release --stuck", "pgwake job release --live --worker NAME"),
             ("jobs --failed --since 1h", "pgwake job --list --state failed --since 1h"),
             ("list mail --status done", "pgwake job --list --find mail --state done"),
             ("list --password secret", "pgwake job --list"),
@@ -299,7 +284,11 @@ mod tests {
                 "--find timeout --state failed --queue mail",
                 "retry - --yes --queue mail",
             ),
-            ("retry --since 1h --type mail", "--since 1h --state failed --type mail", "retry - --dry-run"),
+            (
+                "job retry --since 1h --type mail",
+                "--since 1h --state failed --type mail",
+                "retry - --dry-run",
+            ),
             (
                 "job give-up --find order=7 --since 1h --dry-run",
                 "--find 'waiting order=7' --added-since 1h",

@@ -23,9 +23,6 @@ pub struct DrillArgs {
     /// Folder with the PostgreSQL server programs.
     #[arg(long, value_name = "DIR")]
     pub pg_bin: Option<PathBuf>,
-    /// Run in new databases of this server, and leave out what would break it.
-    #[arg(long = "on", hide = true, value_name = "CONNINFO", conflicts_with = "pg_bin", id = "conninfo")]
-    pub on: Option<String>,
     /// Print JSON.
     #[arg(long)]
     pub json: bool,
@@ -35,7 +32,6 @@ pub struct DrillArgs {
 struct Summary {
     held: bool,
     run: usize,
-    not_run: usize,
     recovery_p95_s: Option<f64>,
     recovery_limit_s: f64,
     drills: Vec<serde_json::Value>,
@@ -46,12 +42,8 @@ pub(in crate::cli) fn run(connect: &Connect, args: DrillArgs) -> Outcome {
     if args.list {
         return print(&chosen.iter().map(|d| describe_drill(d)).collect::<String>());
     }
-    let server = args
-        .on
-        .map(|text| crate::cli::Options::load_writable(connect, Some(text))?.conninfo())
-        .transpose()?;
     let options = [&connect.host, &connect.port, &connect.user, &connect.dbname];
-    if server.is_none() && options.into_iter().any(Option::is_some) {
+    if options.into_iter().any(Option::is_some) {
         return Err(Failure::usage("drills always run on a throwaway server; leave out the connection"));
     }
     let json = args.json;
@@ -63,9 +55,6 @@ pub(in crate::cli) fn run(connect: &Connect, args: DrillArgs) -> Outcome {
     };
     block_on(async {
         let mut ends = QuitSignals::new()?;
-        if let Some(server) = &server {
-            return summarize(&Box::pin(drill::run_on(server, &chosen, each, ends.next())).await?, json);
-        }
         let server = Options { pg_bin: args.pg_bin.clone(), ..Options::default() };
         let options = DrillOptions { server, ..DrillOptions::default() };
         let reports = tokio::select! {
@@ -84,24 +73,20 @@ fn summarize(reports: &[Report], json: bool) -> Outcome {
     if p95.is_some_and(|p95| p95 > limit) {
         broken.push("the recovery time");
     }
-    let not_run = reports.iter().filter(|r| r.not_run.is_some()).count();
-    let run = reports.len() - not_run;
+    let run = reports.len();
     if json {
-        let held = broken.is_empty() && run > 0;
+        let held = broken.is_empty();
         let drills = reports.iter().map(report_json).collect();
-        let whole = Summary { held, run, not_run, recovery_p95_s: p95, recovery_limit_s: limit, drills };
+        let whole = Summary { held, run, recovery_p95_s: p95, recovery_limit_s: limit, drills };
         let text = serde_json::to_string_pretty(&whole)?;
         print(&format!("{text}\n"))?;
     } else {
-        let held = reports.iter().filter(|r| r.held()).count() - not_run;
+        let held = reports.iter().filter(|r| r.held()).count();
         let p95 = p95.map_or("nothing to recover from".to_owned(), |p| format!("p95 {p:.1} s"));
         print(&format!("{held} of {run} held; recovery {p95} (limit {limit:.0} s)\n"))?;
     }
     if !broken.is_empty() {
         return Err(Failure::failed(format!("broken: {}", broken.join(", "))));
-    }
-    if run == 0 {
-        return Err(Failure::failed("these drills would break the server; run them without --on"));
     }
     Ok(())
 }
@@ -109,7 +94,7 @@ fn summarize(reports: &[Report], json: bool) -> Outcome {
 fn report_json(report: &Report) -> serde_json::Value {
     let outcome = if report.held() { "held" } else { "broken" };
     let mut value = serde_json::json!(report);
-    value["outcome"] = report.not_run.map_or(outcome, |_| "not_run").into();
+    value["outcome"] = outcome.into();
     value
 }
 
@@ -122,9 +107,6 @@ fn describe_drill(d: &drill::Drill) -> String {
 }
 
 fn report_text(r: &Report) -> String {
-    if let Some(why) = r.not_run {
-        return format!("not run {}\n{}", r.name, labelled("because:", why));
-    }
     let verdict = if r.held() { "held" } else { "BROKEN" };
     let mut out = format!("{verdict:<7} {}  {:.1} s\n", r.name, r.took_s);
     let mut line = |what: &str, text: &str| out.push_str(&labelled(what, text));

@@ -22,7 +22,7 @@ pub struct Choice {
     #[arg(long = "type", value_name = "TYPE")]
     pub job_type: Option<String>,
     /// Only jobs of this worker.
-    #[arg(long, alias = "holder", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     pub worker: Option<String>,
     /// Only jobs whose last error contains this text.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]

@@ -23,7 +23,7 @@ pub struct FailuresArgs {
     #[arg(long)]
     pub json: bool,
     /// Only jobs that failed since then: 15m (ago), 03:14 (this machine's time), yesterday, or a date.
-    #[arg(long, alias = "since", value_name = "WHEN", value_parser = parse_moment)]
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
     pub ended_since: Option<Moment>,
     /// Only jobs that failed before then.
     #[arg(long, value_name = "WHEN", value_parser = parse_moment)]

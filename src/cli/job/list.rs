@@ -6,13 +6,12 @@ use clap::Args;
 use super::arguments::Choice;
 use super::find;
 use super::queue_of_jobs::{CHOOSE, queue_names};
-use super::same_ids::ensure_unambiguous;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
 use crate::model::{JobMatch, JobRow, JobState, Moment, SearchProgress};
 use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::postgres::Session;
-use crate::queue::{Fact, Queue, Reach, SearchLimits, server_now};
+use crate::queue::{Fact, Queue, SearchLimits, server_now};
 use crate::search::{TimeRange, parse_moment, parse_search};
 use crate::text::{clean, count, counted};
 
@@ -80,13 +79,11 @@ pub(super) async fn run(
     let session = first_contact::connect(&setup.conninfo, setup.sampling.probe_timeout)
         .await
         .map_err(|e| explain(e.into()))?;
-    let mut are_guessed = false;
-    let queues = match open_queues(&setup.conninfo, &session, &setup.profiles, Reach::Read).await {
+    let queues = match open_queues(&setup.conninfo, &session, &setup.profiles).await {
         Ok(queues) => queues,
         Err(failure) => {
             Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?;
-            are_guessed = true;
-            open_queues(&setup.conninfo, &session, &setup.profiles, Reach::Read).await?
+            open_queues(&setup.conninfo, &session, &setup.profiles).await?
         }
     };
     args.choice.warn_of_empty_ranges(&session).await?;
@@ -167,16 +164,6 @@ pub(super) async fn run(
             "job: the queues {} have such jobs; {CHOOSE}",
             queue_names(&with_jobs)
         )));
-    }
-    // No action reaches a guessed table.
-    if args.ids
-        && queues.len() > 1
-        && !are_guessed
-        && let [queue] = with_jobs.as_slice()
-    {
-        let ids: Vec<String> =
-            all.iter().flat_map(|listed| &listed.jobs).map(|job| job.id.clone()).collect();
-        Box::pin(ensure_unambiguous(&session, &setup.profiles, queue, &ids)).await?;
     }
     for listed in &all {
         unfit.extend(listed.unrecorded.iter().map(|lack| format!("{}: {lack}", listed.queue)));

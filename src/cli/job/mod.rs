@@ -8,7 +8,6 @@ mod list;
 pub(super) mod operation;
 mod progress_line;
 mod queue_of_jobs;
-mod same_ids;
 
 use chrono::{DateTime, Utc};
 use clap::{Args, Subcommand};
@@ -29,7 +28,7 @@ use crate::text::{bytes_count, clean, did_you_mean, job_name};
 #[command(subcommand_negates_reqs = true)]
 pub struct JobArgs {
     #[command(subcommand)]
-    command: Option<Below>,
+    command: Option<JobCommand>,
     /// Id of a job, or a type: then the job of that type that has waited longest, or else its latest. For a list, the database.
     #[arg(value_name = "ID|TYPE")]
     pub job: Option<String>,
@@ -48,18 +47,9 @@ pub struct JobArgs {
 
 const COMMANDS: &str = "pgwake help job lists the commands";
 
-/// A new command has no name at the top level, where it would hide a database of that name.
 #[derive(Debug, Subcommand)]
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
-enum Below {
-    #[command(flatten)]
-    AlsoAtTop(JobCommand),
-    /// Put back the jobs of a give-up as they were, unless they have changed since.
-    Undo(arguments::UndoArgs),
-}
-
-#[derive(Debug, Subcommand)]
-pub enum JobCommand {
+enum JobCommand {
     /// List the leases.
     Leases(leases::LeasesArgs),
     /// Group failed jobs by cause: the exception and its message, without ids.
@@ -76,15 +66,11 @@ pub enum JobCommand {
     Pause(operation::PauseArgs),
     /// Let workers claim the jobs of a paused type or queue again.
     Resume(operation::PauseArgs),
+    /// Put back the jobs of a give-up as they were, unless they have changed since.
+    Undo(arguments::UndoArgs),
 }
 
-/// Hides a `pgwake job` subcommand at the top level, where it used to live and still works.
-pub(super) fn hide_old_name(command: clap::Command) -> clap::Command {
-    let is_old = JobCommand::has_subcommand(command.get_name());
-    command.hide(is_old)
-}
-
-pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outcome {
+async fn run_command(connect: &Connect, command: JobCommand) -> Outcome {
     match command {
         JobCommand::Leases(args) => leases::run(connect, args).await,
         JobCommand::Failures(args) => failures::run(connect, args).await,
@@ -94,6 +80,7 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
         JobCommand::RunNow(args) => operation::run(connect, JobAction::RunNow, args).await,
         JobCommand::Pause(args) => operation::pause(connect, true, args).await,
         JobCommand::Resume(args) => operation::pause(connect, false, args).await,
+        JobCommand::Undo(args) => operation::undo(connect, args).await,
     }
 }
 
@@ -106,8 +93,7 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
     }
     let list = |database| Box::pin(list::run(connect, database, &listing, payload, json));
     match (command, job) {
-        (Some(Below::AlsoAtTop(command)), None) => run_command(connect, command).await,
-        (Some(Below::Undo(args)), None) => operation::undo(connect, args).await,
+        (Some(command), None) => run_command(connect, command).await,
         (None, database) if types => list_types(connect, database, json).await,
         (None, word) if listing.has_options() => {
             list(word.filter(|word| listing.list || word != "list")).await
@@ -213,7 +199,7 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
             Vec::from_iter(types.clone().filter(|of| is_short_for(wanted, &of.job_type)).cloned());
         full_types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
         full_types.dedup_by(|a, b| a.job_type == b.job_type);
-        let commands = Below::augment_subcommands(clap::Command::new("job"));
+        let commands = JobCommand::augment_subcommands(clap::Command::new("job"));
         let commands = commands.get_subcommands().map(clap::Command::get_name);
         let mut near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
         if !full_types.is_empty() {

@@ -9,15 +9,15 @@ use super::arguments::UndoArgs;
 pub use super::arguments::{OperationArgs, PauseArgs};
 use super::progress_line::ProgressLine;
 use super::queue_of_jobs::{CHOOSE, find_queue_of_give_up, find_queue_with_jobs, queue_names};
-use super::same_ids::SameIds;
 use crate::cli::options::hints::same_queue;
 use crate::cli::signals::QuitSignals;
-use crate::cli::{Connect, Failure, Options, Outcome, open_queues, print, print_err, print_warnings};
+use crate::cli::{
+    Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err, print_warnings,
+};
 use crate::model::{ActionEvent, Ended, Event, JobAction, Operation, Preview, Sink, Which};
 use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
-use crate::queue::Reach;
 use crate::text::{clean, count, counted};
 
 pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: OperationArgs) -> Outcome {
@@ -76,13 +76,12 @@ async fn run_each(
     let session = slots.connect(&conninfo, Purpose::Command).await?;
     let profiles = options.profiles()?;
     let (queues, jobs) = match wanted {
-        Queues::With(jobs) => (open_queues(&conninfo, &session, &profiles, Reach::Change).await?, jobs),
+        Queues::With(jobs) => (open_queues_to_change(&conninfo, &session, &profiles).await?, jobs),
         Queues::OfGiveUp(saved) => {
             (vec![find_queue_of_give_up(&conninfo, &session, &profiles, saved).await?], &[][..])
         }
     };
     args.choice.warn_of_empty_ranges(&session).await?;
-    let same_ids = Box::pin(SameIds::find(&session, &profiles, &queues, &args.ids)).await?;
     let queues = match queues.as_slice() {
         several if several.len() > 1 && jobs.is_empty() && args.yes && !args.dry_run => {
             return Err(Failure::usage(format!(
@@ -91,8 +90,7 @@ async fn run_each(
             )));
         }
         several if several.len() > 1 && !jobs.is_empty() => {
-            let found = find_queue_with_jobs(&command, &session, several, jobs).await;
-            vec![found.map_err(|failure| Failure { notes: same_ids.hints(), ..failure })?]
+            vec![find_queue_with_jobs(&command, &session, several, jobs).await?]
         }
         all => all.to_vec(),
     };
@@ -106,7 +104,7 @@ async fn run_each(
         )]);
     }
     let first_queue = queues.first().map(|queue| queue.name().to_owned()).unwrap_or_default();
-    let output = Arc::new(Output { same_ids, first_queue, ..Output::default() });
+    let output = Arc::new(Output { first_queue, ..Output::default() });
     let (connect, settings) = (connect.clone(), conninfo.settings().to_vec());
     let operator =
         Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), output.clone())
@@ -120,17 +118,15 @@ async fn run_each(
         // Prefix the queue name only if there are several queues.
         let place = if queues.len() > 1 { format!("{}: ", queue.name()) } else { String::new() };
         let operation = operation(queue.name());
-        let (about, which) = match &operation {
-            Operation::Jobs { queue, which: Which::Job(id), .. } => {
-                (format!("job {}: ", clean(id)), output.same_ids.which_job(queue, id))
-            }
-            _ => (place.clone(), String::new()),
+        let about = match &operation {
+            Operation::Jobs { which: Which::Job(id), .. } => format!("job {}: ", clean(id)),
+            _ => place.clone(),
         };
-        let acted = dialogue.act(&operation, Wording { place: &place, which: &which }).await;
+        let acted = dialogue.act(&operation, &place).await;
         output.progress.end();
         match acted {
             Ok(()) => {}
-            Err(Some(why)) => failures.push(format!("{about}{why}{which}")),
+            Err(Some(why)) => failures.push(format!("{about}{why}")),
             Err(None) => {
                 print_warnings(&failures);
                 match done {
@@ -150,6 +146,10 @@ async fn run_each(
     if failures.is_empty() { Ok(()) } else { Err(Failure::failed(failures.join("; "))) }
 }
 
+fn about_job(id: &str, why: &str) -> String {
+    format!("job {}: {why}", clean(id))
+}
+
 fn not_tried(left: usize, all: usize) -> String {
     let tried = count((all - left) as u64);
     let left = counted(left as u64, "operation");
@@ -160,7 +160,6 @@ fn not_tried(left: usize, all: usize) -> String {
 #[derive(Default)]
 struct Output {
     progress: ProgressLine,
-    same_ids: SameIds,
     /// A list of ids has only this queue.
     first_queue: String,
     /// Why a job's line couldn't be printed.
@@ -177,8 +176,7 @@ impl Sink for Output {
             Event::Action(ActionEvent::Progress(jobs)) => self.progress.show(jobs),
             Event::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
             Event::Action(ActionEvent::JobChanged(job)) => {
-                let which = self.same_ids.which_job(&self.first_queue, &job.id);
-                if let Err(e) = print(&format!("{}: {}{which}\n", self.first_queue, job.text)) {
+                if let Err(e) = print(&format!("{}: {}\n", self.first_queue, job.text)) {
                     self.trouble.get_or_init(|| e.line);
                 }
             }
@@ -188,21 +186,17 @@ impl Sink for Output {
 }
 
 impl Output {
-    fn about_job(&self, id: &str, why: &str) -> String {
-        format!("job {}: {why}{}", clean(id), self.same_ids.which_job(&self.first_queue, id))
-    }
-
     /// Fails with the jobs of a list that the preview refuses.
     fn refusals(&self, preview: &Preview) -> Step {
         let refused =
-            preview.listed.iter().filter_map(|job| Some(self.about_job(&job.id, job.row.as_ref().err()?)));
+            preview.listed.iter().filter_map(|job| Some(about_job(&job.id, job.row.as_ref().err()?)));
         fail_with(refused.collect())
     }
 
     /// Fails with the jobs of a list that weren't changed.
     fn failures(&self, preview: &Preview, ended: &Ended, is_stopped: bool) -> Step {
         let unchanged = ended.each.iter().filter(|job| !job.ok);
-        let mut all: Vec<String> = unchanged.map(|job| self.about_job(&job.id, &job.text)).collect();
+        let mut all: Vec<String> = unchanged.map(|job| about_job(&job.id, &job.text)).collect();
         let left = preview.listed.len() - ended.each.len();
         if left > 0 {
             all.push(if is_stopped { not_tried(left, preview.listed.len()) } else { ended.text.clone() });
@@ -231,14 +225,6 @@ fn say(text: &str) -> Step {
     print(text).map_err(|e| Some(e.line))
 }
 
-#[derive(Clone, Copy)]
-struct Wording<'a> {
-    /// Begins a line with the queue's name, if there are several queues.
-    place: &'a str,
-    /// See [`SameIds::which_job`].
-    which: &'a str,
-}
-
 /// Previews, confirms and runs operations.
 struct Dialogue<'a> {
     operator: Operator,
@@ -250,8 +236,9 @@ struct Dialogue<'a> {
 }
 
 impl Dialogue<'_> {
-    async fn act(&mut self, operation: &Operation, wording: Wording<'_>) -> Step {
-        let (args, place) = (self.args, wording.place);
+    /// `place` begins a line with the queue's name, if there are several queues.
+    async fn act(&mut self, operation: &Operation, place: &str) -> Step {
+        let args = self.args;
         let preview = tokio::select! {
             preview = self.operator.preview(operation) => preview.map_err(|e| failed_preview(operation, &e).refusal)?,
             _ = self.signals.next() => return Err(None),
@@ -271,11 +258,11 @@ impl Dialogue<'_> {
             return say(&format!("{place}{why}{live}\n"));
         }
         if args.dry_run {
-            say(&self.would_do(&preview, wording))?;
+            say(&self.would_do(&preview, place))?;
             return self.output.refusals(&preview);
         }
         if !args.yes {
-            self.ask(&preview, wording).await?;
+            self.ask(&preview, place).await?;
         } else if let Operation::Jobs { action, .. } = operation
             && preview.takes_live_jobs
             && !args.live
@@ -284,29 +271,27 @@ impl Dialogue<'_> {
         } else {
             print_warnings(&preview.warnings);
         }
-        self.carry_out(&preview, wording).await
+        self.carry_out(&preview).await
     }
 
-    fn would_do(&self, preview: &Preview, Wording { place, which }: Wording<'_>) -> String {
+    fn would_do(&self, preview: &Preview, place: &str) -> String {
         let mut text = String::new();
         if preview.listed.is_empty() {
-            text = format!("{place}would {} {}{which}\n", self.word, preview.target);
+            text = format!("{place}would {} {}\n", self.word, preview.target);
         }
         for job in preview.listed.iter().filter(|job| job.row.is_ok()) {
-            let which = self.output.same_ids.which_job(&self.output.first_queue, &job.id);
-            text += &format!("would {} {}{which}\n", self.word, job.target);
+            text += &format!("would {} {}\n", self.word, job.target);
         }
         let effect = format!("{} {}", preview.effect, preview.details);
         format!("{text}{}\n{}{}", effect.trim_end(), examples(preview), warning_lines(preview))
     }
 
-    async fn ask(&mut self, preview: &Preview, Wording { place, which }: Wording<'_>) -> Step {
+    async fn ask(&mut self, preview: &Preview, place: &str) -> Step {
         let what = preview.typed_confirmation.as_ref().map_or("yes", |(what, _)| what);
         let (word, target, effect) = (self.word, &preview.target, &preview.effect);
         let (warnings, examples) = (warning_lines(preview), examples(preview));
-        let question = format!(
-            "{place}{word} {target}{which}? {effect}\n{examples}{warnings}Type {what} to confirm: "
-        );
+        let question =
+            format!("{place}{word} {target}? {effect}\n{examples}{warnings}Type {what} to confirm: ");
         let asked = tokio::task::spawn_blocking(move || ask_line(&question));
         let given = tokio::select! {
             given = asked => given.map_err(|e| e.to_string())?.map_err(|e| e.line)?,
@@ -324,7 +309,7 @@ impl Dialogue<'_> {
         }
     }
 
-    async fn carry_out(&mut self, preview: &Preview, Wording { which, .. }: Wording<'_>) -> Step {
+    async fn carry_out(&mut self, preview: &Preview) -> Step {
         let is_list = !preview.listed.is_empty();
         // Each job of a list gets a line on standard output, but a person may not see that.
         if preview.jobs.len() > 1 && !self.args.careful && !(is_list && std::io::stdout().is_terminal()) {
@@ -344,7 +329,7 @@ impl Dialogue<'_> {
         let result = if is_list {
             self.output.failures(preview, &ended, stopper.is_stopped())
         } else if ended.ok {
-            print(&format!("{}: {}{which}\n", ended.queue, ended.text))
+            print(&format!("{}: {}\n", ended.queue, ended.text))
                 .map_err(|e| Some(format!("{}; {}", ended.text, e.line)))
         } else {
             Err(Some(ended.text))

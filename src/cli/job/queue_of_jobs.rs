@@ -6,7 +6,7 @@ use crate::cli::{Failure, open_queues};
 use crate::operations::UndoReader;
 use crate::postgres::{Conninfo, Error, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, Queue, Reach};
+use crate::queue::{self, Queue};
 use crate::text::clean;
 
 pub(super) const CHOOSE: &str = "choose one with --queue, or with --profile for a library's queue";
@@ -80,7 +80,7 @@ pub(super) async fn find_queue_of_give_up(
     if let Some(queue) = named.unwrap_or_default().into_iter().find(is_it) {
         return Ok(queue);
     }
-    let mut all = open_queues(conninfo, session, profiles, Reach::Read).await?;
+    let mut all = open_queues(conninfo, session, profiles).await?;
     Ok(all.swap_remove(all.iter().position(is_it).unwrap_or(0)))
 }
 

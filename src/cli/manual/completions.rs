@@ -30,5 +30,5 @@ fn plain_command() -> Command {
         .disable_help_flag(true)
         .disable_help_subcommand(true)
         .args(options)
-        .subcommands(whole.get_subcommands().filter(|c| !c.is_hide_set()).cloned())
+        .subcommands(whole.get_subcommands().cloned())
 }

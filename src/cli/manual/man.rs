@@ -30,9 +30,7 @@ pub(in crate::cli) fn run(args: &ManArgs) -> Outcome {
         return write(folder, &pages);
     }
     let wanted = args.name.as_ref().map_or_else(|| "pgwake".to_owned(), |name| format!("pgwake-{name}"));
-    // The commands of `pgwake job` also work without it.
-    let of_job = wanted.replacen("pgwake-", "pgwake-job-", 1);
-    let Some((_, text)) = pages.iter().find(|(name, _)| *name == wanted || *name == of_job) else {
+    let Some((_, text)) = pages.iter().find(|(name, _)| *name == wanted) else {
         let known: Vec<&str> = pages.iter().filter_map(|(name, _)| name.strip_prefix("pgwake-")).collect();
         let name = clean(wanted.trim_start_matches("pgwake-"));
         return Err(Failure::usage(format!(
@@ -55,9 +53,9 @@ fn write(folder: &Path, pages: &[Page]) -> Outcome {
     print(&format!("{} pages written to {}\n", pages.len(), folder.display()))
 }
 
-/// `command` and all its visible subcommands, recursively.
+/// `command` and all its subcommands, recursively.
 fn with_commands(command: &clap::Command) -> Vec<clap::Command> {
-    let below = command.get_subcommands().filter(|c| !c.is_hide_set()).flat_map(with_commands);
+    let below = command.get_subcommands().flat_map(with_commands);
     std::iter::once(command.clone()).chain(below).collect()
 }
 

@@ -25,7 +25,6 @@ pub(in crate::cli) fn argument_of(cli: &Cli) -> Option<&String> {
         Some(Command::Metrics(args)) => args.conninfo.as_ref(),
         Some(Command::Migrate(args)) => args.conninfo.as_ref(),
         Some(Command::Work(args)) => args.conninfo.as_ref(),
-        Some(Command::Drill(args)) => args.on.as_ref(),
         _ => cli.conninfo.as_ref(),
     }
 }

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use serde::Deserialize;
 
 use crate::cli::{Failure, Outcome, print, print_err};
 use crate::config::create_file;
@@ -21,12 +20,8 @@ use crate::tui::{Theme, Themes, screenshot};
 #[derive(Debug, Args)]
 pub struct ScreenshotArgs {
     /// A recording made with `--record`.
-    #[arg(value_name = "RECORDING", required = true, default_value = "", hide_default_value = true)]
-    #[arg(value_parser = |text: &str| Ok::<_, String>(PathBuf::from(text)))]
+    #[arg(value_name = "RECORDING")]
     pub recording: PathBuf,
-    /// Draw the pictures that tests/recordings/pictures.toml lists, into a folder [default: screenshots].
-    #[arg(long, hide = true, conflicts_with_all = ["recording", "screen", "size", "at", "keys"])]
-    pub all: bool,
     /// Number of the screen.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub screen: u8,
@@ -60,15 +55,6 @@ pub fn parse_size(text: &str) -> Result<(u16, u16), String> {
 
 /// `errors` are those of the files of the user's own themes.
 pub(in crate::cli) fn run(args: &ScreenshotArgs, (themes, errors): (Themes, Vec<String>)) -> Outcome {
-    if args.all {
-        let folder = args.output.as_deref().unwrap_or(Path::new("screenshots"));
-        for (name, svg) in listed_pictures(Path::new("tests/recordings"))? {
-            let path = folder.join(name);
-            std::fs::create_dir_all(path.parent().unwrap_or(folder))?;
-            write(&path, &svg)?;
-        }
-        return Ok(());
-    }
     let theme = themes.get(&args.theme).map_err(|e| Failure::usage(e.because_of(&errors)))?;
     let recording = open_recording(&args.recording)?;
     if let Some(broken) = &recording.broken {
@@ -137,49 +123,6 @@ fn job_lists(recording: &Recording) -> Vec<JobList> {
         }
     }
     lists
-}
-
-/// A picture in `pictures.toml`.
-#[derive(Deserialize)]
-struct Listed {
-    /// A `*` stands for the theme.
-    name: String,
-    recording: String,
-    #[serde(default)]
-    keys: String,
-    size: Option<String>,
-    /// `*` is every theme.
-    theme: Option<String>,
-    at: Option<String>,
-    /// Only an animation has them.
-    frames: Option<toml::Value>,
-}
-
-/// File names and contents of the still pictures that `pictures.toml` in this folder lists.
-pub fn listed_pictures(folder: &Path) -> Result<Vec<(String, String)>, Failure> {
-    #[derive(Deserialize)]
-    struct List {
-        picture: Vec<Listed>,
-    }
-    let path = folder.join("pictures.toml");
-    let failed = |why: String| Failure::failed(format!("{}: {why}", path.display()));
-    let text = crate::config::read_text(&path).map_err(|e| failed(e.to_string()))?;
-    let list: List = toml::from_str(&text).map_err(|e| failed(e.message().to_owned()))?;
-    let (themes, mut pictures) = (Themes::built_in(), Vec::new());
-    for entry in list.picture.iter().filter(|entry| entry.frames.is_none()) {
-        let wanted = entry.theme.as_deref().unwrap_or("dark");
-        for theme in themes.names().filter(|name| wanted == "*" || wanted == *name) {
-            let picture = Picture {
-                keys: entry.keys.clone(),
-                size: parse_size(entry.size.as_deref().unwrap_or("120x36")).map_err(failed)?,
-                theme: theme.to_owned(),
-                at: entry.at.as_deref().map(parse_time).transpose().map_err(failed)?,
-            };
-            let recording = open_recording(&folder.join(&entry.recording).with_extension("jsonl"))?;
-            pictures.push((format!("{}.svg", entry.name.replace('*', theme)), picture.draw(recording)?));
-        }
-    }
-    Ok(pictures)
 }
 
 /// Prepares a recording to be played, with its setup changed by `change`.

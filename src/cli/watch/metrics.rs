@@ -28,7 +28,7 @@ pub struct MetricsArgs {
     pub conninfo: Option<String>,
     /// Address and port to serve on. There is no TLS and no password: unless it's a loopback address, everyone who can
     /// reach the port can read the metrics.
-    #[arg(long, alias = "listen", value_name = "ADDRESS:PORT", default_value = "127.0.0.1:9188")]
+    #[arg(long, value_name = "ADDRESS:PORT", default_value = "127.0.0.1:9188")]
     pub address: SocketAddr,
     /// Host name that clients may use, as in http://NAME:9188/metrics. Repeatable. `localhost`, the loopback address and
     /// the address given with --address always work. Requests for other names are refused, so that no web page can read the

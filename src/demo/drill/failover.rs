@@ -19,8 +19,8 @@ const NEW: usize = 20;
 
 pub(super) async fn failover(fixture: &mut Fixture<'_>) -> Result<Report, DemoError> {
     let database = fixture.conninfo.dbname.clone();
-    let standby = fixture.server()?.control(Standby::start).await?;
-    standby.fall_behind(&fixture.server()?.ask(|server| server.conninfo(&database))?).await?;
+    let standby = fixture.server.control(Standby::start).await?;
+    standby.fall_behind(&fixture.server.ask(|server| server.conninfo(&database))?).await?;
     fixture.session = Session::connect(&fixture.conninfo, Purpose::Command).await?;
 
     let outage = Arc::new(Notify::new());
@@ -31,14 +31,14 @@ pub(super) async fn failover(fixture: &mut Fixture<'_>) -> Result<Report, DemoEr
     let started = fixture.poll_until(running, |n| *n == OLD).await?;
 
     let began = Instant::now();
-    fixture.server()?.control(|server| server.stop_only(Halt::Immediate)).await?;
+    fixture.server.control(|server| server.stop_only(Halt::Immediate)).await?;
     outage.notify_waiters();
     fixture.poll_until(running, |n| *n == 0).await?;
     standby.promote().await?;
     let promoted = Session::connect(&conninfo_of(standby.conninfo(&database))?, Purpose::Command).await?;
     let new_ids = fixture.queue.enqueue(&promoted, &jobs("drill", NEW)).await?;
     promoted.close().await;
-    fixture.server()?.control(|server| standby.replace(server)).await?;
+    fixture.server.control(|server| standby.replace(server)).await?;
     fixture.session = Session::connect(&fixture.conninfo, Purpose::Command).await?;
     fixture.wait_for_tally(|t| t.done == NEW as u64).await?;
     let took = began.elapsed();

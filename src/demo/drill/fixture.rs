@@ -33,8 +33,7 @@ pub(super) fn settings() -> config::WorkerSettings {
 
 pub(super) struct Fixture<'a> {
     pub worker: &'a dyn Worker,
-    /// `None` on a server that somebody has named.
-    server: Option<SharedServer>,
+    pub server: SharedServer,
     pub conninfo: Conninfo,
     pub session: Session,
     pub queue: Queue,
@@ -45,7 +44,7 @@ pub(super) struct Fixture<'a> {
 impl<'a> Fixture<'a> {
     /// Creates the drill's queue in a new database.
     pub(super) async fn new(
-        server: Option<SharedServer>,
+        server: SharedServer,
         conninfo: Conninfo,
         drill: &Drill,
         options: &DrillOptions<'a>,
@@ -57,10 +56,6 @@ impl<'a> Fixture<'a> {
         let log = HandlerLog::new(conninfo.clone());
         let (worker, patience) = (options.worker, options.patience);
         Ok(Self { worker, server, conninfo, session, queue, log, patience })
-    }
-
-    pub(super) fn server(&self) -> Result<&SharedServer, DemoError> {
-        self.server.as_ref().ok_or(DemoError::NotOurs)
     }
 
     /// Time that a scan and its claim may take on a busy machine.

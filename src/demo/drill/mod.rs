@@ -6,7 +6,6 @@ mod drills;
 mod failover;
 mod fixture;
 mod leases;
-mod named_server;
 mod process;
 mod server;
 mod wakeups;
@@ -21,7 +20,6 @@ use super::{DemoError, Options};
 use crate::text::{clean, did_you_mean};
 pub use drills::{ALL, Drill};
 use fixture::Fixture;
-pub(crate) use named_server::run_on;
 pub use worker::{DrillHandler, PgwakeWorker, RunningWorker, Worker, WorkerArgs};
 
 #[derive(Clone, Debug, Default, Serialize)]
@@ -38,15 +36,9 @@ pub struct Report {
     pub recoveries_s: Vec<f64>,
     /// Duration of the drill in seconds, excluding server startup.
     pub took_s: f64,
-    /// Why the drill was left out.
-    pub not_run: Option<&'static str>,
 }
 
 impl Report {
-    fn of(drill: &Drill) -> Self {
-        Self { name: drill.name, breaks: drill.breaks, promise: drill.promise, ..Self::default() }
-    }
-
     pub fn held(&self) -> bool {
         self.broken.is_empty()
     }
@@ -114,7 +106,7 @@ pub async fn run(
         let run = Box::pin(async {
             let conninfo =
                 server.create_database(&format!("drill_{}", drill.name.replace('-', "_"))).await?;
-            run_in(drill, Fixture::new(Some(server.clone()), conninfo, drill, options).await?).await
+            run_in(drill, Fixture::new(server.clone(), conninfo, drill, options).await?).await
         });
         let report = run.await.map_err(|error| DemoError::Drill(drill.name, Box::new(error)))?;
         each(&report);

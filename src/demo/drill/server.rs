@@ -25,7 +25,7 @@ pub(super) async fn server_restarted(fixture: &mut Fixture<'_>) -> Result<Report
         let before = fixture.wait_for_tally(|t| t.done >= from).await?;
         report.expect(before.done < JOBS, || format!("the {how:?} restart came after the last job"));
         let began = Instant::now();
-        fixture.server()?.control(move |server| server.restart(how)).await?;
+        fixture.server.control(move |server| server.restart(how)).await?;
         let up = began.elapsed();
         fixture.session = Session::connect(&fixture.conninfo, Purpose::Command).await?;
         // Wait for more jobs than were running, so that some must have been claimed after the restart.

@@ -138,7 +138,7 @@ pub(super) async fn cut_listener(fixture: &Fixture<'_>, cuts: &[Cut]) -> Result<
         let began = Instant::now();
         if cut == Cut::Frozen {
             let pid = seen.last().copied().unwrap_or_default();
-            fixture.server()?.control(move |server| server.freeze_backend(pid)).await?;
+            fixture.server.control(move |server| server.freeze_backend(pid)).await?;
         } else {
             queue::terminate_listeners(&fixture.session).await?;
             wait_for_new_listener(fixture, &mut seen).await?;

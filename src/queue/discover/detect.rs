@@ -7,7 +7,7 @@ use super::listing::{Listing, chosen_queue, is_search};
 use super::open::open_each;
 use super::skipped::{Obstacle, Skipped};
 use crate::model::Trouble;
-use crate::postgres::{Error, Session};
+use crate::postgres::Session;
 use crate::queue::profile::{Profile, all_builtin};
 use crate::queue::{Problem, Queue, QueueError};
 use crate::text::clean;
@@ -67,15 +67,6 @@ fn ends_search(error: &QueueError) -> bool {
     matches!(error, QueueError::Pg(e) if e.is_session_lost() || e.trouble() == Trouble::TimedOut)
 }
 
-/// Which queues a search opens.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reach {
-    /// Every known queue.
-    Read,
-    /// Newly known tables only in a database without other queues, so that an upgrade doesn't let a script change more.
-    Change,
-}
-
 /// Opens the queues of the given profiles, in their order. Without profiles, opens all that exist. A library's
 /// profile opens every table of its kind, up to [`MAX_QUEUES`](crate::model::MAX_QUEUES).
 ///
@@ -93,18 +84,8 @@ pub(crate) async fn find_queues(
     profiles: &[Profile],
     before: &[Queue],
 ) -> Result<Found, QueueError> {
-    find_within(session, profiles, before, Reach::Read).await
-}
-
-/// [`find_queues`], for a caller that may change jobs.
-pub(crate) async fn find_within(
-    session: &Session,
-    profiles: &[Profile],
-    before: &[Queue],
-    reach: Reach,
-) -> Result<Found, QueueError> {
     let profiles = &with_found_channels(or_builtin(profiles), before);
-    let mut opened = open_chosen(session, profiles, before, &[], reach).await?;
+    let mut opened = open_chosen(session, profiles, before, &[]).await?;
     opened.keep(before, opened.queues.is_empty() || chosen_queue(profiles).is_some());
     let Opened { queues, mut skipped, first_error, unlisted } = opened;
     if let Some(error) = first_error
@@ -127,37 +108,11 @@ pub(crate) async fn open_named(
 ) -> Result<Vec<Queue>, QueueError> {
     let profiles = &or_builtin(profiles);
 
-    let Opened { queues, first_error, .. } =
-        open_chosen(session, profiles, &[], names, Reach::Read).await?;
+    let Opened { queues, first_error, .. } = open_chosen(session, profiles, &[], names).await?;
     match first_error {
         Some(error) if queues.is_empty() => Err(error),
         _ => Ok(queues),
     }
-}
-
-/// Opens the queues that [`Reach::Change`] has left out beside the `open` ones, as far as this role can read them.
-pub(crate) async fn open_beyond_reach(
-    session: &Session,
-    profiles: &[Profile],
-    open: &[Queue],
-) -> Result<Vec<Queue>, Error> {
-    let is_named = open.iter().any(|queue| {
-        Some(queue.name()) == chosen_queue(profiles) && queue.profile().library_name().is_none()
-    });
-    if !is_search(profiles) || is_named {
-        return Ok(Vec::new());
-    }
-    let listing = Listing::read(session, profiles, &[]).await?;
-    let mut tables = unopened_tables(&listing, profiles, open);
-    tables.retain(|table| table.is_newly_known);
-    Ok(open_each(session, tables).await.into_iter().flatten().collect())
-}
-
-fn unopened_tables(listing: &Listing, profiles: &[Profile], open: &[Queue]) -> Vec<Profile> {
-    let is_open =
-        |profile: &Profile| open.iter().any(|queue| queue.profile().relation() == profile.relation());
-    let found = listing.library_tables(profiles).into_iter().map(|table| table.profile);
-    found.filter(|profile| !is_open(profile)).collect()
 }
 
 fn or_builtin(profiles: &[Profile]) -> Cow<'_, [Profile]> {
@@ -185,11 +140,10 @@ async fn open_chosen(
     profiles: &[Profile],
     before: &[Queue],
     only: &[String],
-    reach: Reach,
 ) -> Result<Opened, QueueError> {
     let open = async |profiles: &[Profile]| -> Result<Opened, QueueError> {
         let listing = Listing::read(session, profiles, only).await?;
-        let opened = Box::pin(open_listed(session, profiles, &listing, before, only, reach)).await?;
+        let opened = Box::pin(open_listed(session, profiles, &listing, before, only)).await?;
         Ok(Opened { unlisted: listing.unlisted, ..opened })
     };
     let Some(table) = profiles.iter().find(|it| it.is_chosen_by_table()).map(|it| &it.table) else {
@@ -216,7 +170,6 @@ async fn open_listed(
     listing: &Listing,
     before: &[Queue],
     only: &[String],
-    reach: Reach,
 ) -> Result<Opened, QueueError> {
     let is_wanted = |profile: &Profile| only.is_empty() || only.contains(&profile.name);
     let tables = listing.library_tables(profiles);
@@ -229,7 +182,6 @@ async fn open_listed(
             with_table: listing.profiles_with_table(profiles),
             is_chosen: chosen_queue(profiles).is_some(),
             is_repeated: !before.is_empty(),
-            reach,
         };
         return open_existing(session, plain, tables, search).await;
     }
@@ -298,7 +250,6 @@ struct Search<'a> {
     is_chosen: bool,
     /// Whether a watch searches once more. It goes on with the queues that are left.
     is_repeated: bool,
-    reach: Reach,
 }
 
 /// Opens the queues whose table exists. Tables outside the schema `pgwake` that only share a name with a profile's table are
@@ -309,7 +260,7 @@ async fn open_existing(
     mut tables: Vec<Profile>,
     search: Search<'_>,
 ) -> Result<Opened, QueueError> {
-    let Search { with_table, is_chosen, is_repeated, reach } = search;
+    let Search { with_table, is_chosen, is_repeated } = search;
     let mut queues = Vec::new();
     let mut found = Opened::default();
     for (opened, profile) in open_each(session, plain.clone()).await.into_iter().zip(&plain) {
@@ -336,13 +287,6 @@ async fn open_existing(
     }
     let taken: HashSet<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     tables.retain(|table| !taken.contains(&table.relation()));
-    tables.sort_by_key(|table| table.is_newly_known);
-    let has_others = !queues.is_empty()
-        || found.first_error.is_some()
-        || tables.iter().any(|table| !table.is_newly_known);
-    if reach == Reach::Change && has_others {
-        tables.retain(|table| !table.is_newly_known);
-    }
     for (opened, profile) in open_each(session, tables.clone()).await.into_iter().zip(&tables) {
         match opened {
             Ok(queue) => queues.push(queue),

@@ -141,7 +141,7 @@ impl Listing {
         give_names(&mut found, profiles);
         for LibraryTable { profile, .. } in &mut found {
             // One of pgwake's own queues may have had the name first.
-            if profile.is_newly_known && self.own.iter().any(|own| own.name == profile.name) {
+            if self.own.iter().any(|own| own.name == profile.name) {
                 profile.name = clean(&format!("{}:{}", profile.name, profile.schema));
             }
         }

@@ -29,7 +29,7 @@ pub(crate) use check_others::Rejected;
 pub use check_plans::CheckedStatement;
 pub(super) use complete::Completed;
 pub use detect::open_all;
-pub(crate) use detect::{Found, Reach, find_queues, find_within, open_beyond_reach, open_named};
+pub(crate) use detect::{Found, find_queues, open_named};
 pub use open::{Problem, QueueError};
 pub use recognize::read_table_shape;
 pub(crate) use recognize::{Candidates, ChannelSigns, Draft, Revision, Seen, find_mistakes};

@@ -26,11 +26,6 @@ pub(crate) async fn copy_database(session: &Session, template: &str, name: &str)
     session.batch(&copy, CREATE_WITHIN).await
 }
 
-/// Keeps other roles out.
-pub(crate) async fn close_database(session: &Session, name: &str) -> Result<(), Error> {
-    session.batch(&format!("revoke all on database {} from public", quote_ident(name)), DEADLINE).await
-}
-
 pub(crate) async fn drop_database(session: &Session, name: &str) -> Result<(), Error> {
     session.batch("set statement_timeout = '60s'", DEADLINE).await?;
     session.batch(&format!("drop database {} with (force)", quote_ident(name)), CREATE_WITHIN).await

@@ -20,9 +20,6 @@ pub const BUILTIN: &[(&str, &str)] = files! {
     "bullmq" "django-tasks" "dbos" "dbos-1" "good-job-3"
 };
 
-/// The first profiles of the list, up to `absurd`. See [`Profile::is_newly_known`].
-const KNOWN_TO_OLD_SCRIPTS: usize = 19;
-
 pub fn all_builtin() -> Vec<Profile> {
     static ALL: LazyLock<Vec<Profile>> = LazyLock::new(|| builtin_where(|_| true));
     ALL.clone()
@@ -35,9 +32,8 @@ pub(crate) fn builtin_where(is_wanted: impl Fn(&str) -> bool) -> Vec<Profile> {
 }
 
 pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
-    let at = BUILTIN.iter().position(|(known, _)| *known == name)?;
-    let is_newly_known = at >= KNOWN_TO_OLD_SCRIPTS;
-    Some(parse_strictly(BUILTIN[at].1, name).map(|profile| Profile { is_newly_known, ..profile }))
+    let (_, text) = BUILTIN.iter().find(|(known, _)| *known == name)?;
+    Some(parse_strictly(text, name))
 }
 
 /// A statement with an unresolved piece would fail on the server, where a fallback may hide that.

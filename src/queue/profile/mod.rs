@@ -118,10 +118,6 @@ pub struct Profile {
     #[doc(hidden)]
     #[serde(skip)]
     pub layout: Option<Box<Layout>>,
-    /// Whether it's listed after other queues, and a command that changes jobs must name it if there are any.
-    #[doc(hidden)]
-    #[serde(skip)]
-    pub is_newly_known: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -307,7 +307,6 @@ impl Layout {
             also: Vec::new(),
             only_queue: None,
             optional: false,
-            is_newly_known: false,
             layout: Some(Box::new(self)),
         }
     }
@@ -360,7 +359,6 @@ impl Library {
             only_queue: None,
             optional: false,
             layout: None,
-            is_newly_known: false,
         })
     }
 }

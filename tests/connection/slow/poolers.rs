@@ -84,9 +84,9 @@ async fn no_setting_or_listen_leaks_into_a_pooled_backend() {
             (&["doctor", &text][..], 1),
             (&["status", &text], 0),
             (&["check", &text], 0),
-            (&["leases", &text, "--profile", "jobs"], 0),
+            (&["job", "leases", &text, "--profile", "jobs"], 0),
             (&["enqueue", "mail", "--dbname", &text, "--profile", "jobs"], 0),
-            (&["release", "--expired", "--yes", "--dbname", &text, "--profile", "jobs"], 0),
+            (&["job", "release", "--expired", "--yes", "--dbname", &text, "--profile", "jobs"], 0),
             (
                 &["work", &text, "--profile", "jobs", "--handler", "noop", "--until-empty", "--keep", "1d"],
                 0,

@@ -129,9 +129,11 @@ async fn a_standby_shows_live_rows_but_no_primary_figures_and_refuses_changes() 
     )
     .await;
     pair.caught_up().await;
-    for args in
-        [vec!["release", "--expired", "--yes"], vec!["retry", "2", "--yes"], vec!["enqueue", "mail", "{}"]]
-    {
+    for args in [
+        vec!["job", "release", "--expired", "--yes"],
+        vec!["job", "retry", "2", "--yes"],
+        vec!["enqueue", "mail", "{}"],
+    ] {
         let mut args = args.clone();
         let text = pair.standby.conninfo(&db);
         args.extend(["-d", &text, "--profile", "jobs"]);

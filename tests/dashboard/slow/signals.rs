@@ -356,7 +356,7 @@ async fn the_log_says_why_a_worker_gets_no_session_and_why_results_are_refused()
 #[tokio::test(flavor = "multi_thread")]
 async fn ctrl_z_on_the_exporter_leaves_no_session_behind() {
     let scene = Scene::new("metrics").await;
-    let exporter = "\"$PGWAKE\" metrics \"$CONN\" --listen 127.0.0.1:0";
+    let exporter = "\"$PGWAKE\" metrics \"$CONN\" --address 127.0.0.1:0";
     let mut screen = scene.shell(&format!("{exporter}; echo STOPPED; read x; fg; echo OVER"));
     let listens = "select count(*) from pg_stat_activity where datname = current_database() and application_name like 'pgwake/listen%'";
     scene.until("it listens", 1, listens).await;

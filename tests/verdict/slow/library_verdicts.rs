@@ -310,7 +310,7 @@ async fn a_lease_whose_worker_has_no_row_expired_no_earlier_than_its_job_started
         ("chancy", "00000000-0000-4000-8000-000000000002", ""),
         ("apalis", "1", "update apalis.jobs set status = 'Running', lock_by = 'gone', lock_at = now()"),
     ] {
-        let ran = scene(library, incident).await.run(&["leases", "--json"]);
+        let ran = scene(library, incident).await.run(&["job", "leases", "--json"]);
         let leases: Value = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {ran:?}"));
         let leases = leases.as_array().unwrap_or_else(|| panic!("{ran:?}"));
         let lease = leases.iter().find(|lease| lease["id"] == id).unwrap();
@@ -354,7 +354,7 @@ async fn solid_queue_jobs_are_stuck_only_if_no_live_job_has_their_key() {
 #[tokio::test]
 async fn solid_queue_shows_class_and_message_of_an_error_first() {
     let scene = scene("solid-queue", "").await;
-    let ran = scene.run(&["failures"]);
+    let ran = scene.run(&["job", "failures"]);
     assert!(ran.out.contains("Net::SMTPError: no such mailbox"), "{ran:?}");
 }
 

@@ -261,7 +261,7 @@ async fn the_preview_says_what_was_not_run_against_the_library() {
 #[tokio::test]
 async fn a_list_of_ids_leaves_out_the_jobs_that_a_rule_skips() {
     let tasks = Tasks::new(LIBRARY, "insert into tasks (id, state, tries) values (5, 'failed', 9)").await;
-    tasks.expect("retry 1 5 --yes", 1, &["left alone: it has no tries left"]);
+    tasks.expect("job retry 1 5 --yes", 1, &["left alone: it has no tries left"]);
     assert_eq!(tasks.rows().await, "1 todo retried, 2 cancelled, 3 cancelled, 4 held, 5 failed");
 }
 
@@ -272,7 +272,8 @@ async fn a_job_that_the_library_declines_is_not_reported_as_changed() {
     let profile = LIBRARY.replace("set = \"state = 'todo', how = 'retried'\"", declining);
     let tasks =
         Tasks::new(&profile, "insert into tasks (id, state) values (5, 'failed'), (6, 'failed')").await;
-    let said = tasks.expect("retry 1 5 6 --yes", 1, &["job 5 retried", "its library doesn't allow it yet"]);
+    let said =
+        tasks.expect("job retry 1 5 6 --yes", 1, &["job 5 retried", "its library doesn't allow it yet"]);
     assert!(!said.contains("job 6 retried"), "{said}");
     assert!(tasks.rows().await.ends_with("5 todo, 6 failed"));
 }

@@ -1,4 +1,4 @@
-//! `pgwake pause` and `resume`: paused jobs aren't claimed and don't raise alerts.
+//! `pgwake job pause` and `resume`: paused jobs aren't claimed and don't raise alerts.
 
 use crate::program::{Screen, run};
 use crate::support::queue::{ask, migrated, number, run as sql};
@@ -19,7 +19,7 @@ async fn a_paused_type_raises_no_alert_and_is_claimed_after_a_resume() {
     assert_eq!(pgwake(&["check"]).code, 2, "an hour late");
 
     // Without `--profile`, `pause` finds the queue that has this job type.
-    let ran = run(&["pause", "mail", "--yes", "-d", db.conninfo()], &[], "");
+    let ran = run(&["job", "pause", "mail", "--yes", "-d", db.conninfo()], &[], "");
     assert_eq!((ran.code, ran.out.as_str()), (0, "jobs: mail paused\n"), "{ran:?}");
     let ran = pgwake(&["check"]);
     assert!(ran.code == 0 && ran.out.contains("0 ready"), "{ran:?}");
@@ -27,15 +27,15 @@ async fn a_paused_type_raises_no_alert_and_is_claimed_after_a_resume() {
     assert!(why.contains("its type has been paused since 20") && why.contains(", by "), "{why}");
     assert!(why.contains("pgwake job resume"), "{why}");
     assert!(pgwake(&["status"]).out.contains("paused: mail"), "{}", pgwake(&["status"]).out);
-    assert!(pgwake(&["pause", "mail", "--yes"]).out.contains("already paused"));
+    assert!(pgwake(&["job", "pause", "mail", "--yes"]).out.contains("already paused"));
     sql(&client, "select pgwake.enqueue('pdf')").await;
     let claimed = ask(&client, "select string_agg(job_type, ' ') from pgwake.claim('w')").await;
     assert_eq!(claimed.as_deref(), Some("pdf"));
 
-    assert_eq!(pgwake(&["pause", "--all", "--yes"]).code, 0);
-    let ran = pgwake(&["resume", "pdf", "--yes"]);
+    assert_eq!(pgwake(&["job", "pause", "--all", "--yes"]).code, 0);
+    let ran = pgwake(&["job", "resume", "pdf", "--yes"]);
     assert!(ran.code == 1 && ran.err.contains("the whole queue is paused"), "pdf is still paused: {ran:?}");
-    assert_eq!(pgwake(&["resume", "--all", "--yes"]).out, "jobs: all jobs resumed\n");
+    assert_eq!(pgwake(&["job", "resume", "--all", "--yes"]).out, "jobs: all jobs resumed\n");
     assert_eq!(number(&client, "select count(*) from pgwake.claim('w')").await, 1);
 }
 

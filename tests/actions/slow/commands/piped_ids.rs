@@ -1,7 +1,6 @@
 //! A list chooses jobs, and an action gets their ids.
 
 use crate::program::{self, Ran};
-use crate::support::library::fixture;
 use crate::support::own_table::Own;
 
 const COLUMNS: &str = "
@@ -108,26 +107,6 @@ async fn a_job_that_ended_at_infinity_is_listed() {
     )
     .await;
     assert_eq!(jobs.ids(&[]).lines().count(), 2000);
-}
-
-#[tokio::test]
-async fn ids_are_refused_only_if_the_action_would_find_them_in_another_queue() {
-    let own = Own::new(fixture("laravel")).await;
-    own.ok(&["migrate"]);
-    own.execute(
-        r#"truncate public.jobs;
-           insert into public.jobs (id, queue, payload, attempts, available_at, created_at)
-           values (1, 'default', '{"displayName":"Letter"}', 0, 1, 1), (2, 'default', '{"displayName":"Report"}', 0, 1, 1);
-           insert into pgwake.jobs (job_type) values ('payout')"#,
-    )
-    .await;
-    let list = |options: &[&str]| own.run(&[&["job", "--list", "--ids", "--type"], options].concat());
-    let refused = list(&["Letter"]);
-    assert_eq!((refused.code, refused.out.as_str()), (2, ""), "{refused:?}");
-    assert!(refused.err.contains("add --profile laravel"), "{refused:?}");
-    assert_eq!(list(&["Letter", "--profile", "laravel"]).out, "1\n");
-    assert_eq!(list(&["Report"]).out, "2\n");
-    assert_eq!(list(&["payout"]).out, "1\n", "the action doesn't reach Laravel's job 1");
 }
 
 #[tokio::test]

@@ -76,7 +76,7 @@ async fn the_watcher_can_only_read_and_the_operator_can_only_repair_jobs() {
     ]) {
         assert_eq!(refusal(&alice, statement).await, DENIED, "{statement}");
     }
-    let expired = ["release", "--expired", "--yes", "--reason", "night", "--profile", "jobs"];
+    let expired = ["job", "release", "--expired", "--yes", "--reason", "night", "--profile", "jobs"];
     let ran = pgwake(&[&expired[..], &["-d", &as_role("alice")]].concat(), &[], "");
     assert_eq!(ran.code, 1, "{ran:?}");
     assert!(ran.err.contains("may not update"), "{ran:?}");
@@ -85,6 +85,7 @@ async fn the_watcher_can_only_read_and_the_operator_can_only_repair_jobs() {
     for profile in ["jobs", "outbox"] {
         let ran = pgwake(
             &[
+                "job",
                 "release",
                 "--expired",
                 "--yes",
@@ -105,14 +106,15 @@ async fn the_watcher_can_only_read_and_the_operator_can_only_repair_jobs() {
     assert_eq!(ask(&admin, released).await.unwrap(), "jobs bob, outbox bob");
     for (action, id) in [("retry", "2"), ("run-now", "3"), ("give-up", "4")] {
         let ran = pgwake(
-            &[action, id, "--yes", "--reason", "night", "--profile", "jobs", "-d", &as_role("bob")],
+            &["job", action, id, "--yes", "--reason", "night", "--profile", "jobs", "-d", &as_role("bob")],
             &[],
             "",
         );
         assert_eq!(ran.code, 0, "{action}: {ran:?}");
     }
     for action in ["pause", "resume"] {
-        let ran = pgwake(&[action, "mail", "--yes", "--profile", "jobs", "-d", &as_role("bob")], &[], "");
+        let ran =
+            pgwake(&["job", action, "mail", "--yes", "--profile", "jobs", "-d", &as_role("bob")], &[], "");
         assert_eq!(ran.code, 0, "{action}: {ran:?}");
     }
     let acted = "select string_agg(action || ' ' || job_id || ' ' || acted_by, ', ' order by id) from pgwake.actions";
@@ -153,7 +155,7 @@ async fn a_role_that_cannot_see_sessions_does_not_report_a_live_worker_as_dead()
     run(&admin, "alter table pgwake.jobs enable row level security").await;
     let ran = pgwake(&["check", "--profile", "jobs", &as_role], &[], "");
     assert!(ran.code == 3 && ran.out.contains("row security hides jobs"), "{ran:?}");
-    let ran = pgwake(&["why", "1", "--profile", "jobs", "-d", &as_role], &[], "");
+    let ran = pgwake(&["job", "1", "--profile", "jobs", "-d", &as_role], &[], "");
     assert!(ran.code == 1 && ran.err.contains("row security hides it from this role"), "{ran:?}");
     run(&admin, &format!("drop owned by {role}; drop role {role}")).await;
 }

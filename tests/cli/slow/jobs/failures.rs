@@ -1,4 +1,4 @@
-//! `pgwake failures` groups failed jobs by cause, and `pgwake retry --careful` tries a few of them first.
+//! `pgwake job failures` groups failed jobs by cause, and `pgwake job retry --careful` tries a few of them first.
 
 use crate::program::{Screen, run, state_dir};
 use crate::support::Db;
@@ -24,7 +24,8 @@ const CAUSE: &str = "SMTP 421 try again later, user * said *";
 
 /// A careful retry of the jobs that failed because of [`CAUSE`].
 fn retry(db: &Db) -> Screen {
-    let args = ["retry", "--careful", "--cause", CAUSE, "--yes", "-d", db.conninfo(), "--profile", "jobs"];
+    let args =
+        ["job", "retry", "--careful", "--cause", CAUSE, "--yes", "-d", db.conninfo(), "--profile", "jobs"];
     Screen::start(&args, &[], (120, 36))
 }
 
@@ -52,7 +53,7 @@ async fn failed_jobs_are_grouped_without_their_ids_and_numbers() {
     let stays_recent =
         "update pgwake.jobs set finished_at = now() + interval '1 h' where job_type <> 'pdf'";
     sql(&db.connect().await, stays_recent).await;
-    let ran = run(&["failures", db.conninfo(), "--profile", "jobs"], &[], "");
+    let ran = run(&["job", "failures", db.conninfo(), "--profile", "jobs"], &[], "");
     assert!(ran.out.contains(&format!("{CAUSE}: 42 jobs, 3 types, since ")), "{ran:?}");
     let lines: Vec<&str> = ran.out.lines().collect();
     assert!(ran.out.contains("pgwake job retry --careful --cause TEXT --profile jobs -d "), "{ran:?}");
@@ -67,7 +68,7 @@ async fn failed_jobs_are_grouped_without_their_ids_and_numbers() {
         "insert into pgwake.jobs (job_type, status, finished_at) select 'x', 'failed', now() from generate_series(1, 1000)",
     )
     .await;
-    let ran = run(&["failures", db.conninfo(), "--profile", "jobs", "--json"], &[], "");
+    let ran = run(&["job", "failures", db.conninfo(), "--profile", "jobs", "--json"], &[], "");
     let json: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
     assert_eq!((&json[0]["read"], &json[0]["is_sample"]), (&1043.into(), &false.into()), "all of them");
 }

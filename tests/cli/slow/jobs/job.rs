@@ -32,11 +32,8 @@ async fn each_job_that_does_not_run_has_its_reason() {
     let ran = why("nothing");
     assert_eq!((ran.code, ran.out.as_str()), (1, ""));
     assert!(ran.err.contains("no job has the id or the type nothing"), "{}", ran.err);
-    let old_name = run(&["why", "1", "-d", db.conninfo(), "--payload"], &[], "");
-    assert!(
-        old_name.out.contains("attempts  0 of 5") && old_name.out.contains("payload\n    {}"),
-        "{old_name:?}"
-    );
+    let shown = run(&["job", "1", "-d", db.conninfo(), "--payload"], &[], "");
+    assert!(shown.out.contains("attempts  0 of 5") && shown.out.contains("payload\n    {}"), "{shown:?}");
     let json = run(&["job", "2", "-d", db.conninfo(), "--json"], &[], "");
     let json: serde_json::Value = serde_json::from_str(&json.out).unwrap();
     assert_eq!(json[0]["cause"], "failed");
@@ -53,7 +50,7 @@ async fn a_suggested_command_acts_on_the_same_database_and_has_no_password() {
     )
     .await;
     let given = format!("{} password='se cret'", db.conninfo());
-    let ran = run(&["why", "1", "-d", &given], &[], "");
+    let ran = run(&["job", "1", "-d", &given], &[], "");
     assert!(ran.code == 0 && !ran.out.contains("cret"), "{ran:?}");
     let fix = ran.out.split_once("try: pgwake ").unwrap().1.trim();
     // Split the command into arguments as a shell would.
@@ -83,8 +80,8 @@ async fn a_rare_type_is_found_in_a_backlog_with_its_position_and_its_lock() {
          values ('mail', 'running', 1, 'w', now() + interval '1 h', gen_random_uuid())",
     )
     .await;
-    let why = || run(&["why", "rare", "--profile", "jobs", "-d", db.conninfo()], &[], "").out;
-    let next = run(&["why", "1", "--profile", "jobs", "-d", db.conninfo()], &[], "").out;
+    let why = || run(&["job", "rare", "--profile", "jobs", "-d", db.conninfo()], &[], "").out;
+    let next = run(&["job", "1", "--profile", "jobs", "-d", db.conninfo()], &[], "").out;
     assert!(next.contains("no ready job was due earlier, but no worker has taken it for 1h00m"), "{next}");
     let text = why();
     assert!(
@@ -105,6 +102,6 @@ async fn a_locked_table_is_reported_with_its_blocker() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, "insert into pgwake.jobs (job_type) values ('t'); begin; lock table pgwake.jobs in access exclusive mode").await;
-    let ran = run(&["why", "1", "--profile", "jobs", "-d", db.conninfo()], &[], "");
+    let ran = run(&["job", "1", "--profile", "jobs", "-d", db.conninfo()], &[], "");
     assert!(ran.code == 1 && ran.err.contains("table locked: by pid "), "{ran:?}");
 }

@@ -72,24 +72,29 @@ async fn an_own_queue_keeps_a_name_that_a_library_has_too() {
 }
 
 #[tokio::test]
-async fn a_change_says_which_of_two_jobs_with_one_id_is_meant() {
-    const HINT: &str = "for job 1 of laravel, add --profile laravel";
+async fn a_change_reaches_a_library_beside_an_own_queue_unless_both_have_the_id() {
     let db = late_laravel().await;
     let session = db.connect().await;
     run(&session, "update jobs set available_at = available_at + 86400").await;
     assert_eq!(pgwake(&db, &["migrate"]).code, 0);
-    let missed = pgwake(&db, &["job", "run-now", "1", "--yes"]);
-    assert!(missed.code == 1 && missed.err.contains(HINT), "{missed:?}");
+    let alone = pgwake(&db, &["job", "run-now", "1", "--dry-run"]);
+    assert!(alone.code == 1 && alone.err.contains("Laravel has no such operation"), "{alone:?}");
 
-    run(
-        &session,
-        "insert into pgwake.jobs (job_type, payload, run_at) values ('mail', '{}', now() + '1 day')",
-    )
-    .await;
-    for how in ["--dry-run", "--yes"] {
-        let ran = pgwake(&db, &["job", "run-now", "1", how]);
-        assert!(ran.code == 0 && ran.out.contains(&format!("(in queue jobs; {HINT})")), "{ran:?}");
-    }
-    let other = pgwake(&db, &["job", "1", "--profile", "laravel", "--json"]);
-    assert!(other.out.contains(r#""state": "scheduled""#), "{other:?}");
+    run(&session, "select pgwake.enqueue('mail', '{}', now() + interval '1 day')").await;
+    let both = pgwake(&db, &["job", "run-now", "1", "--yes"]);
+    assert!(both.code == 2 && both.err.contains("job 1 is in the queues jobs and laravel"), "{both:?}");
+    let shown = pgwake(&db, &["job", "1", "--json"]);
+    assert_eq!(shown.out.matches(r#""state": "scheduled""#).count(), 2, "{shown:?}");
+}
+
+#[tokio::test]
+async fn a_saved_profile_wins_over_the_built_in_one_for_its_table() {
+    let db = late_laravel().await;
+    let folder = tempfile::tempdir().unwrap();
+    let config = folder.path().join("config.toml");
+    std::fs::copy(program::home().join(".config/pgwake/config.toml"), &config).unwrap();
+    std::fs::create_dir(folder.path().join("profiles")).unwrap();
+    std::fs::write(folder.path().join("profiles/shop.toml"), "name = 'shop'\nlike = 'laravel'").unwrap();
+    let ran = pgwake(&db, &["job", "1", "--config", config.to_str().unwrap()]);
+    assert!(ran.out.starts_with("shop: ") && !ran.out.contains("laravel: "), "{ran:?}");
 }

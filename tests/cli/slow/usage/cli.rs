@@ -257,28 +257,29 @@ async fn release_has_the_same_safeguards_as_the_dashboard() {
     let d = ["-d", db.conninfo()];
     let with = |args: &[&str]| run(&[args, &d].concat(), &[], "");
 
-    let listed = with(&["leases", "--json"]);
+    let listed = with(&["job", "leases", "--json"]);
     let leases: serde_json::Value = serde_json::from_str(&listed.out).unwrap();
     assert_eq!(leases.as_array().unwrap().len(), 3, "{listed:?}");
 
-    fails(&with(&["release"]), 2, &["--expired", "--worker"]);
-    fails(&with(&["release", "--expired"]), 2, &["isn't a terminal", "--yes"]);
-    let both = with(&["release", "--expired", "--dry-run"]).out;
+    fails(&with(&["job", "release"]), 2, &["--expired", "--worker"]);
+    fails(&with(&["job", "release", "--expired"]), 2, &["isn't a terminal", "--yes"]);
+    let both = with(&["job", "release", "--expired", "--dry-run"]).out;
     assert!(both.contains("jobs: would release 2 expired leases\n"), "{both}");
     assert!(both.contains("outbox: 0 expired leases: nothing to release\n"), "{both}");
-    fails(&with(&["release", "--expired", "--yes"]), 2, &["jobs and outbox", "--queue"]);
-    let dry = with(&["release", "--expired", "--dry-run", "--profile", "jobs"]);
+    fails(&with(&["job", "release", "--expired", "--yes"]), 2, &["jobs and outbox", "--queue"]);
+    let dry = with(&["job", "release", "--expired", "--dry-run", "--profile", "jobs"]);
     assert_eq!((dry.code, dry.out.contains("would release 2 expired leases")), (0, true), "{dry:?}");
-    fails(&with(&["release", "4", "--yes"]), 1, &["job 4: only a running job", "ready"]);
-    fails(&with(&["release", "99", "--yes"]), 1, &["have no job 99"]);
-    fails(&with(&["release", "3", "--yes"]), 1, &["job 3:", "hasn't expired", "alive", "--live"]);
-    fails(&with(&["release", "x", "--yes"]), 1, &["job x"]);
+    fails(&with(&["job", "release", "4", "--yes"]), 1, &["job 4: only a running job", "ready"]);
+    fails(&with(&["job", "release", "99", "--yes"]), 1, &["have no job 99"]);
+    fails(&with(&["job", "release", "3", "--yes"]), 1, &["job 3:", "hasn't expired", "alive", "--live"]);
+    fails(&with(&["job", "release", "x", "--yes"]), 1, &["job x"]);
 
-    let bulk = with(&["release", "--expired", "--yes", "--reason", "incident 7", "--profile", "jobs"]);
+    let bulk =
+        with(&["job", "release", "--expired", "--yes", "--reason", "incident 7", "--profile", "jobs"]);
     assert_eq!(bulk.out, "jobs: 2 jobs released; a wake-up was sent\n", "{bulk:?}");
-    let none = with(&["release", "--expired", "--yes", "--profile", "jobs"]);
+    let none = with(&["job", "release", "--expired", "--yes", "--profile", "jobs"]);
     assert_eq!((none.code, none.out.as_str()), (0, "0 expired leases: nothing to release\n"));
-    let one = with(&["release", "3", "--live", "--yes"]);
+    let one = with(&["job", "release", "3", "--live", "--yes"]);
     assert_eq!(one.out, "jobs: job 3 released; a wake-up was sent\n", "{one:?}");
 
     let rows = client
@@ -329,21 +330,25 @@ async fn retry_give_up_and_run_now_have_the_same_safeguards_as_the_dashboard() {
         .unwrap();
     let with = |args: &[&str]| run(&[args, &["-d", db.conninfo()]].concat(), &[], "");
     for command in ["retry", "give-up", "run-now"] {
-        fails(&with(&[command]), 2, &["job ids", "--all"]);
-        fails(&with(&[command, "1"]), 2, &[command, "isn't a terminal", "--yes"]);
-        fails(&with(&[command, "99", "--yes"]), 1, &["have no job 99", "jobs and outbox"]);
-        fails(&with(&[command, "x", "--yes"]), 1, &["job x"]);
-        fails(&with(&[command, "99", "--yes", "--profile", "jobs"]), 1, &["job 99: not in queue jobs"]);
+        fails(&with(&["job", command]), 2, &["job ids", "--all"]);
+        fails(&with(&["job", command, "1"]), 2, &[command, "isn't a terminal", "--yes"]);
+        fails(&with(&["job", command, "99", "--yes"]), 1, &["have no job 99", "jobs and outbox"]);
+        fails(&with(&["job", command, "x", "--yes"]), 1, &["job x"]);
+        fails(
+            &with(&["job", command, "99", "--yes", "--profile", "jobs"]),
+            1,
+            &["job 99: not in queue jobs"],
+        );
     }
-    fails(&with(&["retry", "4", "--yes"]), 1, &["job 4: only a failed job can be retried", "ready"]);
-    fails(&with(&["run-now", "4", "--dry-run"]), 1, &["job 4: only a scheduled job", "ready"]);
-    fails(&with(&["give-up", "5", "--yes"]), 1, &["job 5:", "doesn't stop the job", "--live"]);
-    fails(&with(&["give-up", "1", "--yes"]), 1, &["job 1:", "this one is failed"]);
+    fails(&with(&["job", "retry", "4", "--yes"]), 1, &["job 4: only a failed job can be retried", "ready"]);
+    fails(&with(&["job", "run-now", "4", "--dry-run"]), 1, &["job 4: only a scheduled job", "ready"]);
+    fails(&with(&["job", "give-up", "5", "--yes"]), 1, &["job 5:", "doesn't stop the job", "--live"]);
+    fails(&with(&["job", "give-up", "1", "--yes"]), 1, &["job 1:", "this one is failed"]);
     let all = "select string_agg(id || status || attempts || max_attempts || run_at::text, ' ' order by id) from pgwake.jobs";
     let state = async || client.query_one(all, &[]).await.unwrap().get::<_, String>(0);
     let before = state().await;
     for (command, id) in [("retry", "1"), ("give-up", "4"), ("run-now", "2")] {
-        let dry = with(&[command, id, "--dry-run"]);
+        let dry = with(&["job", command, id, "--dry-run"]);
         let says = format!("would {} job {id} of type mail, ", command.replace('-', " "));
         assert!(dry.code == 0 && dry.out.starts_with(&says), "{dry:?}");
     }
@@ -354,7 +359,7 @@ async fn retry_give_up_and_run_now_have_the_same_safeguards_as_the_dashboard() {
         format!("[targets.prod]\nconninfo = \"{}\"\nread_only = true\n", db.conninfo()),
     )
     .unwrap();
-    let target = ["retry", "1", "--yes", "-d", "@prod", "--config", read_only.to_str().unwrap()];
+    let target = ["job", "retry", "1", "--yes", "-d", "@prod", "--config", read_only.to_str().unwrap()];
     fails(&run(&target, &[], ""), 1, &["@prod is read-only"]);
     std::fs::write(&read_only, "read_only = true\n").unwrap();
     let config = read_only.to_str().unwrap();
@@ -362,11 +367,11 @@ async fn retry_give_up_and_run_now_have_the_same_safeguards_as_the_dashboard() {
     fails(&run(&all, &[], ""), 1, &["read_only = true"]);
     assert_eq!(state().await, before);
 
-    let retried = with(&["retry", "1", "--yes", "--reason", "smtp is back"]);
+    let retried = with(&["job", "retry", "1", "--yes", "--reason", "smtp is back"]);
     assert_eq!(retried.out, "jobs: job 1 retried; a wake-up was sent\n", "{retried:?}");
-    let due = with(&["run-now", "2", "3", "--yes"]);
+    let due = with(&["job", "run-now", "2", "3", "--yes"]);
     assert_eq!((due.code, due.out.lines().count()), (0, 2), "{due:?}");
-    let some = with(&["give-up", "4", "5", "--yes"]);
+    let some = with(&["job", "give-up", "4", "5", "--yes"]);
     assert!(some.code == 1 && some.out.contains("job 4 ") && some.err.contains("job 5:"), "{some:?}");
     let now = "select string_agg(concat(id, status, max_attempts, run_at <= now()), ' ' order by id) from pgwake.jobs";
     let now: String = client.query_one(now, &[]).await.unwrap().get(0);
@@ -397,14 +402,14 @@ async fn release_refuses_an_id_that_exists_in_two_queues() {
         .await
         .unwrap();
     let with = |args: &[&str]| run(&[args, &["-d", db.conninfo()]].concat(), &[], "");
-    fails(&with(&["release", "1", "--yes"]), 2, &["job 1", "jobs and outbox", "--queue"]);
-    fails(&with(&["release", "2", "1", "--yes"]), 2, &["job 1", "--queue"]);
+    fails(&with(&["job", "release", "1", "--yes"]), 2, &["job 1", "jobs and outbox", "--queue"]);
+    fails(&with(&["job", "release", "2", "1", "--yes"]), 2, &["job 1", "--queue"]);
     let held = "select count(*) from pgwake.jobs where status = 'running'";
     assert_eq!(client.query_one(held, &[]).await.unwrap().get::<_, i64>(0), 2);
 
-    let two = with(&["release", "2", "--yes"]);
+    let two = with(&["job", "release", "2", "--yes"]);
     assert!(two.code == 0 && two.out.contains("jobs: job 2 released"), "{two:?}");
-    let one = with(&["release", "1", "--yes", "--profile", "jobs"]);
+    let one = with(&["job", "release", "1", "--yes", "--profile", "jobs"]);
     assert!(one.code == 0 && one.out.contains("jobs: job 1 released"), "{one:?}");
     assert_eq!(client.query_one(held, &[]).await.unwrap().get::<_, i64>(0), 0);
 }
@@ -503,7 +508,8 @@ async fn a_missing_privilege_is_reported_with_the_grant_to_ask_for() {
     assert_eq!(v["queues"][0]["workers_alive"]["reason"], "no privilege to read pgwake.workers");
     let work = run(&["work", &as_role, "--profile", "jobs", "--handler", "noop"], &[], "");
     fails(&work, 1, &["may not update", "grant update"]);
-    let release = run(&["release", "--expired", "--yes", "-d", &as_role, "--profile", "jobs"], &[], "");
+    let release =
+        run(&["job", "release", "--expired", "--yes", "-d", &as_role, "--profile", "jobs"], &[], "");
     fails(&release, 1, &["may not update"]);
 }
 
@@ -552,7 +558,7 @@ fn help_and_version_succeed_and_h_means_host() {
 }
 
 #[tokio::test]
-async fn commands_on_jobs_are_in_one_group_and_keep_their_old_names() {
+async fn commands_on_jobs_are_in_one_group() {
     let help = run(&["--help"], &[], "").out;
     let commands: Vec<&str> =
         help.lines().filter(|l| l.starts_with("  ")).filter_map(|l| l.split_whitespace().next()).collect();
@@ -564,10 +570,10 @@ async fn commands_on_jobs_are_in_one_group_and_keep_their_old_names() {
     let db = crate::support::queue::migrated().await;
     let failed = "insert into pgwake.jobs (job_type, status, finished_at) values ('t', 'failed', now()), ('t', 'failed', now())";
     db.connect().await.batch_execute(failed).await.unwrap();
-    for (command, id) in [(&["job", "retry"][..], "1"), (&["retry"], "2")] {
-        let ran = run(&[command, &[id, "--yes", "-d", db.conninfo()]].concat(), &[], "");
-        assert!(ran.code == 0 && ran.out.contains("retried"), "{ran:?}");
-    }
+    let retry = ["retry", "1", "--yes", "-d", db.conninfo()];
+    fails(&run(&retry, &[], ""), 2, &["no such command", "pgwake job retry 1 --yes -d "]);
+    let ran = run(&[&["job"], &retry[..]].concat(), &[], "");
+    assert!(ran.code == 0 && ran.out.contains("retried"), "{ran:?}");
     fails(&run(&["job", "1", db.conninfo()], &[], ""), 2, &["one argument too many", "with -d"]);
 }
 
@@ -580,7 +586,7 @@ fn the_help_begins_with_examples_and_lists_each_command_once() {
     assert_eq!(help.matches("\nOptions:").count(), 1, "{help}");
     for command in <pgwake::cli::Cli as clap::CommandFactory>::command().get_subcommands() {
         let lines = help.matches(&format!("\n  {} ", command.get_name())).count();
-        assert_eq!(lines, usize::from(!command.is_hide_set()), "{}", command.get_name());
+        assert_eq!(lines, 1, "{}", command.get_name());
     }
 }
 
@@ -609,6 +615,7 @@ async fn options_before_a_command_are_refused_and_not_ignored() {
     let db = scratch().await;
     for (args, option) in [
         (&["--read-only", "job", "retry", "--all", "--yes"][..], "--read-only"),
+        (&["--read-only", "status"], "--read-only"),
         (&["shop", "migrate"], "[CONNINFO"),
         (&["job", "--json", "leases"], "--json"),
     ] {
@@ -625,12 +632,12 @@ async fn an_empty_value_never_means_all_jobs() {
                 values ('t', 'failed', 'e', now()), ('t', 'ready', 'e', null)";
     sql(&db.connect().await, jobs).await;
     for args in [
-        &["retry", "--error", ""][..],
-        &["retry", "--cause", ""],
-        &["pause", ""],
-        &["resume", ""],
+        &["job", "retry", "--error", ""][..],
+        &["job", "retry", "--cause", ""],
+        &["job", "pause", ""],
+        &["job", "resume", ""],
         // `--expired` selects leases to release, and doesn't apply to `give-up`.
-        &["give-up", "--expired"],
+        &["job", "give-up", "--expired"],
     ] {
         let ran = run(&[args, &["--yes", "--queue", "jobs", "-d", db.conninfo()]].concat(), &[], "");
         fails(&ran, 2, &[]);
@@ -669,7 +676,7 @@ async fn a_lost_answer_is_reported_as_an_unknown_outcome() {
                   insert into pgwake.jobs (job_type) values ('t');
                   create trigger killer before insert or update on pgwake.jobs for each row execute function killer()";
     sql(&db.connect().await, killer).await;
-    let mut ran = run(&["give-up", "1", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
+    let mut ran = run(&["job", "give-up", "1", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
     let (undo, outcome) = ran.err.split_once('\n').unwrap();
     assert!(undo.starts_with("to undo this: pgwake job undo "), "{ran:?}");
     ran.err = outcome.to_owned();

@@ -55,8 +55,8 @@ fn a_password_in_the_wrong_place_reaches_neither_output_nor_log_nor_server() {
         &["status", "--profile", &uri],
         &["status", "--config", &uri],
         &["status", "--interval", &uri],
-        &["release", &uri, "--yes"],
-        &["retry", &address, "--yes"],
+        &["job", "release", &uri, "--yes"],
+        &["job", "retry", &address, "--yes"],
         &["enqueue", &uri, "mail"],
         &["work", "--handler", "noop", "--name", &uri],
         &["replay", &uri],
@@ -176,7 +176,7 @@ fn passwords_are_found_and_hidden_in_every_form() {
 #[test]
 fn ordinary_words_with_colons_and_addresses_are_accepted() {
     for args in [
-        "pgwake|release|7|--reason|incident 7: asked by ops@corp.example",
+        "pgwake|job|release|7|--reason|incident 7: asked by ops@corp.example",
         "pgwake|enqueue|mail|{\"to\": \"me:you@x\"}|--key|user:7@eu",
         "pgwake|status|-h|/cloudsql/a:b:c|-U|me@corp.example|--queue|mail:high",
         "pgwake|work|postgres://me:hunter2@db-1/shop|--name|db-1:77:abcd|--|sh|-c|x --password=y",
@@ -222,7 +222,7 @@ proptest! {
         login in prop::sample::select(vec!["me:{}@h/db", "me:{}@h:5432", ":{}@h", "me:{}@h/db?sslmode=require", "me%3A{}%40h"]),
         place in prop::sample::select(vec![
             "{}", "status {}", "stauts {}", "status shop {}", "stauts shop {}", "-d {}", "-d{}", "-U {}", "-U{}", "-h {}",
-            "--host={}", "-p {}", "-p{}", "--queue {}", "--profile {}", "--config {}", "release {}", "work --name {}",
+            "--host={}", "-p {}", "-p{}", "--queue {}", "--profile {}", "--config {}", "release {}", "job release {}", "work --name {}",
             "--pasword={}", "--password={}", "status --interval {}", "--url={}", "--url {}", "-W{}", "status -- {}", "man {}",
         ]),
     ) {

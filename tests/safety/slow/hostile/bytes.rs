@@ -278,7 +278,9 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
             .await
             .unwrap();
     }
-    for command in [&["status"][..], &["status", "--json"], &["leases"], &["leases", "--json"]] {
+    for command in
+        [&["status"][..], &["status", "--json"], &["job", "leases"], &["job", "leases", "--json"]]
+    {
         let ran = run(&[command, &[&with_name]].concat(), &[], "");
         assert_eq!(ran.code, 0, "{ran:?}");
         let lines = ran.out.replace('\n', " ");

@@ -60,7 +60,7 @@ async fn sizes(body: &'static str, large: &str, megabytes: u32) {
     assert_eq!(figure(&status, "ready") + figure(&status, "expired") + figure(&status, "failed"), 3);
     let cost = meter.taken();
     assert!((1000..LOOK).contains(&cost), "status: {cost} bytes");
-    for args in [&["leases", "--json"][..], &["doctor", "--json"], &["check"]] {
+    for args in [&["job", "leases", "--json"][..], &["doctor", "--json"], &["check"]] {
         let ran = on(args).await.unwrap();
         assert!(!ran.out.is_empty(), "{ran:?}");
         let cost = meter.taken();
@@ -82,12 +82,12 @@ async fn sizes(body: &'static str, large: &str, megabytes: u32) {
     }
     let cost = meter.taken();
     assert!((1000..LOOK).contains(&cost), "list and details: {cost} bytes");
-    let ran = on(&["release", "2", "--live", "--yes"]).await.unwrap();
+    let ran = on(&["job", "release", "2", "--live", "--yes"]).await.unwrap();
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(meter.taken() < LOOK);
     for args in [["run-now", "1"], ["give-up", "1"], ["retry", "3"]] {
         // `run-now` may be refused because the job is already due. That has nothing to do with its size.
-        let ran = on(&[args[0], args[1], "--yes"]).await.unwrap();
+        let ran = on(&["job", args[0], args[1], "--yes"]).await.unwrap();
         assert!(ran.code == 0 || ran.err.contains("due"), "{ran:?}");
         let cost = meter.taken();
         // The undo of a give-up needs the whole error.
@@ -156,7 +156,7 @@ async fn invalid_utf8_in_a_sql_ascii_database_breaks_neither_lists_nor_workers()
         (figure(&status, "ready"), figure(&status, "running"), figure(&status, "failed")),
         (3, 1, 1)
     );
-    let leases = shop.run(&["leases"]);
+    let leases = shop.run(&["job", "leases"]);
     assert!(leases.out.contains("a\u{fffd} b\u{fffd}␛[2j"), "{leases:?}");
     assert_harmless(&leases);
     let backlog = shop.slow().pass().await.unwrap().remove(0);
@@ -180,7 +180,7 @@ async fn invalid_utf8_in_a_sql_ascii_database_breaks_neither_lists_nor_workers()
     assert_eq!(ask(&shop.client, states).await.as_deref(), Some("1over 2new 3over 4busy 5dead"));
     assert!(worked.err.contains("job 2 is skipped"), "{worked:?}");
     for args in [["release", "4"], ["retry", "5"], ["give-up", "2"]] {
-        let ran = shop.run(&[args[0], args[1], "--live", "--yes"]);
+        let ran = shop.run(&["job", args[0], args[1], "--live", "--yes"]);
         assert_eq!(ran.code, 0, "{ran:?}");
         assert_harmless(&ran);
     }
@@ -258,7 +258,7 @@ async fn a_trigger_error_is_one_harmless_line_and_only_blocks_its_own_row() {
     let left = "select string_agg(id::text, ',' order by id) from shop.work where state <> 'over'";
     assert_eq!(ask(&shop.client, left).await.as_deref(), Some("2,5"));
     for args in [["give-up", "2"], ["release", "2"], ["run-now", "5"]] {
-        let ran = shop.run(&[args[0], args[1], "--live", "--yes"]);
+        let ran = shop.run(&["job", args[0], args[1], "--live", "--yes"]);
         assert_eq!(ran.code, 1, "{ran:?}");
         assert_harmless(&ran);
         assert_eq!(ran.err.trim_end().lines().count(), 1, "{ran:?}");

@@ -50,7 +50,7 @@ async fn lives(shop: &Shop) {
 
     // Manual actions: release, run now, give up, retry.
     assert_eq!(shop.queue.leases(&shop.session, 9).await.unwrap().remove(0).id, all[3]);
-    let ran = shop.run(&["release", "--live", "--yes", "--", &all[3]]);
+    let ran = shop.run(&["job", "release", "--live", "--yes", "--", &all[3]]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_eq!(state(&all[3]).await, "new");
     for (command, id, want) in [
@@ -59,7 +59,7 @@ async fn lives(shop: &Shop) {
         ("retry", &all[4], "new"),
         ("give-up", &all[5], "dead"),
     ] {
-        let ran = shop.run(&[command, "--yes", "--", id]);
+        let ran = shop.run(&["job", command, "--yes", "--", id]);
         assert_eq!(ran.code, 0, "{command} {id}: {ran:?}");
         assert_eq!(state(id).await, want, "{command} {id}");
     }
@@ -154,7 +154,7 @@ async fn ids_that_differ_only_in_whitespace_or_case_are_not_confused() {
     shop.sql("update shop.work set state = 'dead'").await;
     for id in &shown {
         let inexact = id.ends_with("(inexact)");
-        let ran = shop.run(&["retry", "--yes", "--", id]);
+        let ran = shop.run(&["job", "retry", "--yes", "--", id]);
         assert_eq!(ran.code, i32::from(inexact), "{id}: {ran:?}");
     }
     let back = "select string_agg(id, ',' order by id) from shop.work where state = 'new'";
@@ -293,9 +293,10 @@ async fn a_view_can_be_watched_but_writes_are_refused() {
         unknown(&status),
         ["locked_rows: \"a view doesn't show who has locked its rows\"", "table: \"not a plain table\""]
     );
-    for args in
-        [&["work", "--handler", "exec", "--until-empty", "--", "true"][..], &["release", "9", "--yes"]]
-    {
+    for args in [
+        &["work", "--handler", "exec", "--until-empty", "--", "true"][..],
+        &["job", "release", "9", "--yes"],
+    ] {
         let ran = on(args);
         assert_ne!(ran.code, 0, "{ran:?}");
         assert!(ran.err.contains("view") && ran.err.trim().lines().count() == 1, "{ran:?}");
@@ -316,7 +317,7 @@ async fn a_bulk_action_spares_rows_with_the_same_ctid_in_other_partitions() {
         "insert into shop.work (id, kind) values (1, 'mail'), (2, 'sms'), (101, 'sms'), (102, 'mail')",
     )
     .await;
-    let ran = shop.run(&["give-up", "--type", "mail", "--yes"]);
+    let ran = shop.run(&["job", "give-up", "--type", "mail", "--yes"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     let dead = "select string_agg(id::text, ' ' order by id) from shop.work where state = 'dead'";
     assert_eq!(ask(&shop.client, dead).await.as_deref(), Some("1 102"));

@@ -64,12 +64,12 @@ async fn names_of_63_bytes_with_quotes_dots_and_placeholders_work() {
     let worked = on(&["work", "--config", config.path().to_str().unwrap(), "--until-empty", "--", "false"]);
     assert_eq!(worked.code, 0, "{worked:?}");
     let relation = format!("{}.{}", quote_ident(&long("schema")), quote_ident(&long("table")));
-    let retry = on(&["run-now", "1", "--yes"]);
+    let retry = on(&["job", "run-now", "1", "--yes"]);
     assert_eq!(retry.code, 0, "{retry:?}");
-    let gave_up = on(&["give-up", "1", "--yes"]);
+    let gave_up = on(&["job", "give-up", "1", "--yes"]);
     assert_eq!(gave_up.code, 0, "{gave_up:?}");
     assert_eq!(figure(&status_of(&on(&["status", "--json"])), "failed"), 1);
-    let again = on(&["retry", "1", "--yes"]);
+    let again = on(&["job", "retry", "1", "--yes"]);
     assert_eq!(again.code, 0, "{again:?}");
     let worked = on(&["work", "--handler", "exec", "--until-empty", "--", "true"]);
     assert_eq!(worked.code, 0, "{worked:?}");
@@ -149,15 +149,15 @@ async fn invisible_characters_are_made_visible_in_every_output() {
     for args in [
         &["status", "--json"][..],
         &["status"],
-        &["leases", "--json"],
-        &["leases"],
+        &["job", "leases", "--json"],
+        &["job", "leases"],
         &["doctor", "--json"],
         &["doctor"],
         &["profile", "check"],
         &["metrics", "--once"],
         &["check"],
-        &["release", "2", "--yes"],
-        &["retry", "1", "--yes"],
+        &["job", "release", "2", "--yes"],
+        &["job", "retry", "1", "--yes"],
     ] {
         assert_shows_nothing_hidden(args, &run_on(made.db.conninfo(), &profile, args, &[]));
     }
@@ -232,7 +232,7 @@ async fn a_hostile_search_path_cannot_shadow_tables_functions_or_operators() {
         assert_eq!(ask(&client, "select array_agg(e order by id)::text from evil.jobs e").await, before);
         // A release only affects the given job, despite the `=` that's always true.
         run(&client, "update pgwake.jobs set status = 'running', finished_at = null, locked_by = 'h', lease_token = gen_random_uuid(), locked_until = now() - interval '1 min'").await;
-        let released = pgwake(&["release", "1", "--yes"]);
+        let released = pgwake(&["job", "release", "1", "--yes"]);
         assert_eq!(released.code, 0, "{released:?}");
         let states = "select string_agg(status, ',' order by id) from pgwake.jobs";
         assert_eq!(ask(&client, states).await.as_deref(), Some("ready,running"), "{set}");
@@ -317,7 +317,7 @@ async fn jobs_with_hostile_ids_are_claimed_finished_and_released_correctly() {
     // Releasing an id frees that job and no other.
     made.sql("update shop.work set state = 'busy', holder = id, token = gen_random_uuid(), until = now() - interval '1 min'").await;
     for (i, text) in texts().values().enumerate() {
-        let ran = made.run(&["release", "--yes", "--", text]);
+        let ran = made.run(&["job", "release", "--yes", "--", text]);
         // The job is found by its exact id, even if that id is shown differently.
         assert_eq!(ran.code, 0, "{text:?}: {ran:?}");
         assert!(!ran.out.contains('\u{1b}') && !ran.err.contains('\u{1b}'), "{ran:?}");

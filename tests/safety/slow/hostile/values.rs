@@ -61,7 +61,7 @@ async fn infinite_and_bc_times_leave_no_figure_unknown() {
     assert!((oldest - number(&shop.client, age).await as f64).abs() < 60.0, "{oldest}");
     assert!(status["next_scheduled_seconds"]["value"].as_f64().unwrap() > 0.0);
 
-    let leases = shop.run(&["leases", "--json"]);
+    let leases = shop.run(&["job", "leases", "--json"]);
     assert_eq!(leases.code, 0, "{leases:?}");
     let json: serde_json::Value = serde_json::from_str(&leases.out).unwrap();
     assert_eq!(json.as_array().unwrap_or_else(|| panic!("{json:#}")).len(), 24);
@@ -112,7 +112,7 @@ async fn a_job_due_at_infinity_is_reported_as_parked() {
     let seconds = status["next_scheduled_seconds"]["value"].as_f64().unwrap();
     assert!((86_000.0..=86_400.0).contains(&seconds), "{seconds}");
     // `run-now` makes a parked job ready again.
-    let ran = shop.run(&["run-now", "1", "--yes"]);
+    let ran = shop.run(&["job", "run-now", "1", "--yes"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_eq!(figure(&shop.status(), "ready"), 1);
 }
@@ -178,7 +178,7 @@ async fn lives_with(
     // Expire all leases, and release them in bulk.
     shop.sql("update shop.work set state = 'busy', holder = 'h', token = gen_random_uuid(), until = now() - interval '1 min'")
         .await;
-    let leases = shop.run(&["leases", "--json"]);
+    let leases = shop.run(&["job", "leases", "--json"]);
     assert_eq!(leases.code, 0, "{leases:?}");
     assert_eq!(release_expired(&shop.session, &shop.queue, None).await as usize, all);
 
@@ -246,7 +246,7 @@ async fn times_without_a_zone_give_no_negative_age_in_any_time_zone() {
             let seconds = status[name]["value"].as_f64().unwrap_or(0.0);
             assert!(seconds >= 0.0, "{zone} {name}: {seconds}");
         }
-        let leases = shop.run(&["leases"]).out;
+        let leases = shop.run(&["job", "leases"]).out;
         assert!(!leases.contains("in -") && !leases.contains("EXPIRED -"), "{leases}");
         // The doctor warns about these columns and names the time zone.
         let doctor = shop.run(&["doctor", "--json"]).out;
@@ -276,7 +276,7 @@ async fn claim_renew_finish_and_release_work_on_times_without_a_zone() {
     let keys: Vec<_> = jobs.iter().map(support::queue::key).collect();
     assert_eq!(shop.queue.renew(&shop.session, &keys[..1], LONG).await.unwrap().recorded.len(), 1);
     assert_eq!(shop.queue.done(&shop.session, &keys[1..2]).await.unwrap().recorded, ["2"]);
-    let ran = shop.run(&["release", "3", "--live", "--yes"]);
+    let ran = shop.run(&["job", "release", "3", "--live", "--yes"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_eq!(support::queue::claim_one(&shop.session, &shop.queue, "v", LONG).await.id, "3");
 }

@@ -25,7 +25,7 @@ const fn command(line: &'static str, codes: &'static [i32]) -> Command {
 /// Commands that only read. With `--json`, they send no other statements.
 pub const READING: &[Command] = &[
     command("status", &[0]),
-    command("leases", &[0]),
+    command("job leases", &[0]),
     command("check", &[0, 1, 2]),
     command("metrics --once", &[0]),
     command("doctor", &[0, 1]),
@@ -41,19 +41,19 @@ pub const WRITING: &[Command] = &[
     Command { line: Cow::Borrowed("enqueue mail - --profile jobs"), input: "{}\n{}\n", codes: &[0] },
     command("enqueue mail {} --key k --in 1h --profile outbox", &[0]),
     command("enqueue mail {} --profile jobs-plain", &[0]),
-    command("release 10 --dry-run --profile jobs", &[0]),
-    command("release 10 --live --yes --profile jobs", &[0]),
-    command("release --holder gone --yes --profile jobs", &[0]),
-    command("release --expired --yes --profile jobs-plain", &[0]),
-    command("release --expired --yes --profile outbox", &[0]),
-    command("retry 12 --yes --profile jobs", &[0]),
-    command("retry 12 --yes --profile jobs-plain", &[0]),
-    command("run-now 6 --yes --profile jobs", &[0]),
-    command("run-now 6 --yes --profile jobs-plain", &[0]),
-    command("give-up 7 --yes --profile jobs", &[0]),
-    command("give-up 7 --yes --profile jobs-plain", &[0]),
-    command("pause mail --yes --profile jobs", &[0]),
-    command("resume mail --yes --profile jobs", &[0]),
+    command("job release 10 --dry-run --profile jobs", &[0]),
+    command("job release 10 --live --yes --profile jobs", &[0]),
+    command("job release --worker gone --yes --profile jobs", &[0]),
+    command("job release --expired --yes --profile jobs-plain", &[0]),
+    command("job release --expired --yes --profile outbox", &[0]),
+    command("job retry 12 --yes --profile jobs", &[0]),
+    command("job retry 12 --yes --profile jobs-plain", &[0]),
+    command("job run-now 6 --yes --profile jobs", &[0]),
+    command("job run-now 6 --yes --profile jobs-plain", &[0]),
+    command("job give-up 7 --yes --profile jobs", &[0]),
+    command("job give-up 7 --yes --profile jobs-plain", &[0]),
+    command("job pause mail --yes --profile jobs", &[0]),
+    command("job resume mail --yes --profile jobs", &[0]),
     command("work --until-empty --profile jobs --handler exec -- true", &[0]),
     command("work --until-empty --keep 0 --profile jobs-plain --handler exec -- true", &[0]),
     command("work --until-empty --keep 1s --profile outbox --handler exec -- true", &[0]),
@@ -71,7 +71,7 @@ pub fn on_library(profile: &str, id: Id) -> Vec<Command> {
     ];
     let line = |(action, which): (&str, &str)| {
         let which = if which.starts_with('-') { which.to_owned() } else { id(which) };
-        format!("{action} {which} --yes --profile {profile}")
+        format!("job {action} {which} --yes --profile {profile}")
     };
     actions.into_iter().map(|a| Command { line: line(a).into(), input: "", codes: &[0, 1] }).collect()
 }

@@ -22,7 +22,7 @@ const RETRY_JOB: &str =
   language plpgsql as";
 
 const RELEASE: Command = Command {
-    line: std::borrow::Cow::Borrowed("release 1 --live --yes --profile procrastinate"),
+    line: std::borrow::Cow::Borrowed("job release 1 --live --yes --profile procrastinate"),
     input: "",
     codes: &[0],
 };

@@ -68,7 +68,7 @@ async fn release_works_on_a_trusted_queue_when_the_pgwake_schema_is_untrusted() 
     let db = her_schema(INDEXES_AND_TRIGGERS).await;
     let jobs = "insert into public.jobs (job_type, status, locked_by, locked_until) values ('mail', 'running', 'gone', now())";
     sql(&session(&db, "postgres").await, &format!("{PLAIN} {jobs}")).await;
-    let release = WRITING.iter().filter(|c| c.line == "release --expired --yes --profile jobs-plain");
+    let release = WRITING.iter().filter(|c| c.line == "job release --expired --yes --profile jobs-plain");
     let mut findings = Findings::default();
     run_all(&db, "postgres", &release.cloned().collect::<Vec<_>>(), &[], &mut findings).await;
     findings.judge();

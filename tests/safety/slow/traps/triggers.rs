@@ -46,7 +46,7 @@ async fn fire(db: &Db, conninfo: &str) {
     let client = db.connect().await;
     let writing =
         WRITING.iter().filter(|c| c.line.ends_with("--profile jobs") || c.line.contains("--profile jobs "));
-    let changes_no_job = |line: &str| ["pause", "resume"].iter().any(|word| line.starts_with(word));
+    let changes_no_job = |line: &str| ["job pause", "job resume"].iter().any(|word| line.starts_with(word));
     for command in writing.filter(|c| !c.line.contains("--dry-run") && !changes_no_job(&c.line)) {
         sql(&client, "truncate app.seen").await;
         let ran = run_on(conninfo, command, &[]);

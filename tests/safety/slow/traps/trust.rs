@@ -138,7 +138,7 @@ async fn a_preview_names_the_owner_whose_code_may_run() {
     let db = scene::bare_database().await;
     lay(&db, &PLAIN_QUEUE).await;
     let preview = Command {
-        line: "release 2 --live --dry-run --profile pgmq --trust mallory".into(),
+        line: "job release 2 --live --dry-run --profile pgmq --trust mallory".into(),
         input: "",
         codes: &[0],
     };

@@ -112,7 +112,7 @@ async fn attempts_that_start_at_one_are_no_failures_and_a_retry_starts_there() {
         assert_eq!(job[0]["attempts"], failures, "{job}");
     }
     let profile = own.profile(&format!("attempt_limit = 5\n{profile}"));
-    own.ok(&["retry", "4", "--profile", &profile, "--yes"]);
+    own.ok(&["job", "retry", "4", "--profile", &profile, "--yes"]);
     assert_eq!(own.text("select state || attempts from tasks where id = 4").await, "queued1");
 }
 
@@ -163,7 +163,7 @@ async fn times_as_text_are_read_beside_a_bad_one_and_written_in_their_form() {
         assert_eq!(counts(&queue), "2 2 0 1", "{format}");
         assert!(waits_ten_minutes(&queue), "{format}: {queue}");
         let profile = own.profile(&format!("zone = 'UTC'\n{}", own.ok(&["profile", "suggest", "tasks"])));
-        own.ok(&["run-now", "2", "--profile", &profile, "--yes"]);
+        own.ok(&["job", "run-now", "2", "--profile", &profile, "--yes"]);
         let written = "select translate(next_try_at, '012345678', '999999999') from tasks
                        where id = 2 and next_try_at::timestamptz between now() - interval '10 min' and now()";
         assert_eq!(own.text(written).await, form);
@@ -176,7 +176,7 @@ async fn a_time_with_a_local_offset_is_read_but_not_written() {
     let age = own.queue(&TABLE)["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap();
     assert!(age >= 7_800.0, "{age}");
     let before = own.text("select next_try_at from tasks where id = 2").await;
-    let ran = own.run(&["run-now", "2", "--profile", &own.suggested(), "--yes"]);
+    let ran = own.run(&["job", "run-now", "2", "--profile", &own.suggested(), "--yes"]);
     assert!(ran.code != 0 && format!("{ran:?}").contains("local offset"), "{ran:?}");
     assert_eq!(own.text("select next_try_at from tasks where id = 2").await, before);
 }

@@ -130,12 +130,12 @@ async fn the_queue_option_picks_from_a_shared_table_and_fails_on_other_tables() 
 async fn release_uses_the_librarys_own_states_and_cannot_be_repeated() {
     let db = with(RIVER).await;
     let client = db.connect().await;
-    let dry = ok(&["release", "--dry-run", "-d", db.conninfo(), "4"]);
+    let dry = ok(&["job", "release", "--dry-run", "-d", db.conninfo(), "4"]);
     assert!(
         dry.contains("the job may be marked as done while a new worker still runs it"),
         "it says what a late result does: {dry}"
     );
-    ok(&["release", "--live", "--yes", "-d", db.conninfo(), "4"]);
+    ok(&["job", "release", "--live", "--yes", "-d", db.conninfo(), "4"]);
     let row = client
         .query_one("select state::text, attempt, finalized_at is null from river_job where id = 4", &[]);
     let row = row.await.unwrap();
@@ -143,7 +143,7 @@ async fn release_uses_the_librarys_own_states_and_cannot_be_repeated() {
         (row.get::<_, String>(0), row.get::<_, i16>(1), row.get::<_, bool>(2)),
         ("retryable".into(), 1, true)
     );
-    let again = program::run(&["release", "--live", "--yes", "-d", db.conninfo(), "4"], &[], "");
+    let again = program::run(&["job", "release", "--live", "--yes", "-d", db.conninfo(), "4"], &[], "");
     assert_eq!(again.code, 1, "{}{}", again.out, again.err);
 }
 
@@ -218,7 +218,7 @@ async fn an_outbox_without_a_worker_column_is_watched_released_and_worked() {
     let status = json(&["status", "--json", "--profile", &file, db.conninfo()]);
     let value = |state: &str| status["queues"][0][state]["value"].as_i64();
     assert_eq!([value("ready"), value("running"), value("failed")], [Some(1); 3], "{status}");
-    ok(&["release", "--live", "--yes", "-d", db.conninfo(), "--profile", &file, "4"]);
+    ok(&["job", "release", "--live", "--yes", "-d", db.conninfo(), "--profile", &file, "4"]);
     ok(&["work", db.conninfo(), "--profile", &file, "--until-empty", "--", "true"]);
     let client = db.connect().await;
     let sent = "select count(*) from messages where status = 'SENT' and sent_at is not null and lease_token is null";
@@ -265,7 +265,7 @@ async fn the_tables_of_tutorials_are_watched_released_and_worked() {
             [Some(2), Some(3), Some(1)],
             "{status}"
         );
-        ok(&["release", "--live", "--yes", "-d", db.conninfo(), "--profile", &file, "1"]);
+        ok(&["job", "release", "--live", "--yes", "-d", db.conninfo(), "--profile", &file, "1"]);
         ok(&["work", db.conninfo(), "--profile", &file, "--until-empty", "--", "true"]);
         let sql = format!(
             "select string_agg(id::text, ' ' order by id) from {table} where {done} and locked_until is null"

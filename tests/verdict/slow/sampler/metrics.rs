@@ -331,7 +331,7 @@ async fn a_signal_stops_the_exporter_without_waiting_for_its_next_sample() {
 async fn a_busy_port_and_a_wrong_interval_are_reported() {
     let db = migrated().await;
     let exporter = Exporter::start(db.conninfo(), &[]);
-    let ran = program::run(&["metrics", "-d", db.conninfo(), "--listen", &exporter.address], &[], "");
+    let ran = program::run(&["metrics", "-d", db.conninfo(), "--address", &exporter.address], &[], "");
     assert_eq!(ran.code, 1);
     assert!(ran.err.contains(&format!("can't listen on {}", exporter.address)), "{}", ran.err);
     assert_eq!(ran.err.trim_end().lines().count(), 1);
