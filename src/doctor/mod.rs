@@ -41,14 +41,6 @@ const CHECK: Duration = Duration::from_secs(20);
 /// A server that doesn't answer `select 1` within this time counts as lost.
 const PING: Duration = Duration::from_secs(2);
 
-pub async fn run_checks(
-    conninfo: &Conninfo,
-    profiles: Vec<Profile>,
-    worker: &config::WorkerSettings,
-) -> Result<Vec<Check>, Error> {
-    run_checks_within(conninfo, profiles, worker, STATEMENT).await
-}
-
 /// Runs the checks. A statement may take `probe_timeout`, if that's longer than it usually gets.
 pub(crate) async fn run_checks_within(
     conninfo: &Conninfo,

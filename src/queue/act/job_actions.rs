@@ -241,10 +241,6 @@ impl Queue {
         sentences.join(" ")
     }
 
-    pub fn change_sql(&self, action: JobAction) -> &str {
-        self.case_sql(self.usual_case(action))
-    }
-
     pub(crate) fn case_sql(&self, case: ActionCase) -> &str {
         self.inner.sql.change[case as usize].as_ref().map_or("", |sql| sql.text())
     }

@@ -186,33 +186,4 @@ impl Profile {
             _ => "true".to_owned(),
         }
     }
-
-    /// Whether a running job is on its last attempt, so that it must not run again if its lease expires.
-    pub fn is_exhausted_when_expired(&self) -> String {
-        if self.attempts_count == AttemptsCount::Claims && self.columns.attempts.is_some() {
-            return self.is_last_failure();
-        }
-        has_expired_too_often(self.columns.expiries.as_ref().map(|name| self.t(name)))
-    }
-
-    pub fn is_last_failure(&self) -> String {
-        let sql = |column: &Option<String>| column.as_ref().map(|name| self.t(name));
-        let counts_claims = self.attempts_count == AttemptsCount::Claims;
-        is_last_attempt(
-            sql(&self.columns.attempts),
-            sql(&self.columns.max_attempts),
-            counts_claims,
-            self.plain_layout().default_limit(),
-        )
-    }
-
-    /// SET items that clear all lease columns. No worker would claim a job whose lease is only partly cleared.
-    pub fn clear_lease(&self) -> Vec<String> {
-        let c = &self.columns;
-        [&c.locked_by, &c.locked_until, &c.lease_token]
-            .into_iter()
-            .flatten()
-            .map(|name| format!("{} = null", quote_ident(name)))
-            .collect()
-    }
 }
