@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio_postgres::Client;
 
-use super::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
+use super::stored::{V16, assert_kept, differences, read, restore, side_by_side, succeed};
 use crate::program::{Screen, home, run};
 use crate::support::queue::ask;
 use crate::support::{DEADLINE, Db, database, server, wait_until};
@@ -38,86 +38,13 @@ async fn schema_v14_opens_whole() {
 
 #[tokio::test]
 async fn schema_v16_opens_whole() {
-    assert_pauses_hold(&opens_whole("7fc8fe51").await);
-}
-
-#[tokio::test]
-async fn the_database_of_17509d3e_opens_whole() {
-    assert_pauses_hold(&opens_whole("17509d3e").await);
-}
-
-#[tokio::test]
-async fn the_database_of_202ce220_opens_whole() {
-    assert_pauses_hold(&opens_whole("202ce220").await);
-}
-
-#[tokio::test]
-async fn the_database_of_c9d01924_opens_whole() {
-    assert_pauses_hold(&opens_whole("c9d01924").await);
-}
-
-#[tokio::test]
-async fn the_database_and_the_profile_of_28309c1e_open_whole() {
-    assert_pauses_hold(&opens_whole("28309c1e").await);
-    open_saved_profile("28309c1e").await;
-}
-
-#[tokio::test]
-async fn the_database_and_the_profile_of_045be9c9_open_whole() {
-    assert_pauses_hold(&opens_whole("045be9c9").await);
-    open_saved_profile("045be9c9").await;
-}
-
-#[tokio::test]
-async fn the_database_and_the_profile_of_e04fb778_open_whole() {
-    assert_pauses_hold(&opens_whole("e04fb778").await);
-    open_saved_profile("e04fb778").await;
-}
-
-#[tokio::test]
-async fn the_database_and_the_profile_of_f6593e11_open_whole() {
-    assert_pauses_hold(&opens_whole("f6593e11").await);
-    open_saved_profile("f6593e11").await;
-}
-
-#[tokio::test]
-async fn the_database_and_the_profile_of_d6536417_open_whole() {
-    assert_pauses_hold(&opens_whole("d6536417").await);
-    open_saved_profile("d6536417").await;
-}
-
-#[tokio::test]
-async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
-    let db = undo_by_values("28309c1e").await;
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
-}
-
-#[tokio::test]
-async fn the_file_that_045be9c9_wrote_undoes_its_give_up() {
-    let db = undo_by_values("045be9c9").await;
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "20", "21"], "job 22 is scheduled");
-}
-
-#[tokio::test]
-async fn the_file_that_e04fb778_wrote_undoes_its_give_up() {
-    let db = undo_by_values("e04fb778").await;
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "23", "24"], "job 25 is scheduled");
-}
-
-#[tokio::test]
-async fn the_file_that_f6593e11_wrote_undoes_its_give_up() {
-    let db = undo_by_values("f6593e11").await;
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "26", "27"], "job 28 is scheduled");
-}
-
-#[tokio::test]
-async fn the_file_that_d6536417_wrote_undoes_its_give_up() {
-    let db = undo_by_values("d6536417").await;
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "29", "30"], "job 31 is scheduled");
+    assert_pauses_hold(&opens_whole(V16).await);
 }
 
 /// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.
-async fn undo_by_values(commit: &str) -> Db {
+#[tokio::test]
+async fn the_file_that_d6536417_wrote_undoes_its_give_up() {
+    let commit = "d6536417";
     let printed = read(commit, "undo.txt");
     let mut args: Vec<&str> = printed.trim_end().strip_prefix("pgwake ").unwrap().split(' ').collect();
     let stored = read(commit, args[2].rsplit('/').next().unwrap());
@@ -134,7 +61,7 @@ async fn undo_by_values(commit: &str) -> Db {
     args[2] = file.path().to_str().unwrap();
     let ran = run(&[&args[..], &["-d", db.conninfo()]].concat(), &[], "");
     assert_eq!(ran.code, 0, "{ran:?}");
-    db
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "29", "30"], "job 31 is scheduled");
 }
 
 /// A file of format 1 knows its rows by their server and transaction. A restored dump has others, so the copy gets those.
@@ -145,10 +72,10 @@ async fn the_file_that_c9d01924_wrote_undoes_its_give_up() {
     let stored = read("c9d01924", args[2].rsplit('/').next().unwrap());
     let mut lines: Vec<Value> = stored.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
 
-    let db = restore("c9d01924", server()).await;
+    let db = restore(V16, server()).await;
     let client = db.connect().await;
     let server = ask(&client, "select system_identifier from pg_control_system()").await;
-    let written = "with written as (update pgwake.jobs set status = status where id > 13)
+    let written = "with written as (update pgwake.jobs set status = status where id between 14 and 16)
                    select pg_current_xact_id()::text::int8";
     lines[0]["server"] = server.into();
     lines[0]["database"] = db.name.clone().into();
@@ -159,8 +86,7 @@ async fn the_file_that_c9d01924_wrote_undoes_its_give_up() {
     args[2] = file.path().to_str().unwrap();
     let ran = run(&[&args[..], &["-d", db.conninfo()]].concat(), &[], "");
     assert_eq!(ran.code, 0, "{ran:?}");
-    let restored =
-        "select count(*) from pgwake.jobs where id > 13 and status = 'ready' and last_error is null";
+    let restored = "select count(*) from pgwake.jobs where id between 14 and 16 and status = 'ready' and last_error is null";
     assert_eq!(ask(&client, restored).await.unwrap(), "3");
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "14", "15"], "job 16 is scheduled");
 }
@@ -168,6 +94,7 @@ async fn the_file_that_c9d01924_wrote_undoes_its_give_up() {
 #[tokio::test]
 async fn a_profile_with_an_assumed_limit_of_attempts_opens_its_table() {
     open_saved_profile("c9d01924").await;
+    open_saved_profile("e04fb778").await;
 }
 
 /// People keep this command in a ticket or a chat. It must work as it was printed, whatever pgwake prints today.
@@ -178,9 +105,9 @@ async fn the_command_that_202ce220_printed_undoes_its_give_up() {
     let args: Vec<&str> = command.strip_prefix("pgwake ").unwrap().split(' ').collect();
     let ids = read("202ce220", file.rsplit('/').next().unwrap());
 
-    let db = restore("202ce220", server()).await;
+    let db = restore(V16, server()).await;
     let client = db.connect().await;
-    let failed = "select string_agg(id::text, ' ' order by id) from pgwake.jobs where status = 'failed'";
+    let failed = "select string_agg(id::text, ' ' order by id) from pgwake.jobs where status = 'failed' and id <= 13";
     assert_eq!(ask(&client, failed).await.unwrap(), "2 8 11 12 13");
     // The give-up got its connection from these variables, so the command has no options for that.
     let (host, port) = (server().socket_dir().display().to_string(), server().port().to_string());

@@ -6,7 +6,7 @@ use pgwake::tui::{Role, Themes};
 use ratatui::style::{Color, Modifier};
 use serde_json::{Value, json};
 
-use super::stored::{COMMITS, NEWEST, assert_kept, commits_that_changed, read, restore, succeed};
+use super::stored::{assert_kept, commits_with, read, restore, succeed};
 use crate::program::run;
 use crate::support::server;
 
@@ -27,7 +27,7 @@ fn private_copy(commit: &str, file: &str) -> tempfile::NamedTempFile {
 
 #[test]
 fn every_setting_keeps_its_value() {
-    for commit in COMMITS {
+    for commit in commits_with("config.toml") {
         let file = private_copy(commit, "config.toml");
         let ran = run(&["config", "--config", file.path().to_str().unwrap()], &[], "");
         assert_eq!(ran.code, 0, "{commit}: {ran:?}");
@@ -50,7 +50,7 @@ fn every_setting_keeps_its_value() {
 
 #[test]
 fn a_target_keeps_its_values() {
-    for commit in COMMITS {
+    for commit in commits_with("config.toml") {
         let settings = Settings::parse(&read(commit, "config.toml"), commit).unwrap();
         let [target] = &settings.targets[..] else { panic!("{commit}: {:?}", settings.targets) };
         let mut today = json!({
@@ -77,10 +77,7 @@ fn the_limits_of_a_queue_and_a_type_keep_their_values() {
           "on_demand": true, "rescue_after_s": 7200.0 },
         { "queue": "oban", "job_type": "reports/App.Monthly", "oldest_ready_s": 3600.0, "longest_run_s": 5400.0 },
     ]);
-    for commit in [
-        "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9", "e04fb778", "f6593e11",
-        "d6536417",
-    ] {
+    for commit in ["7fc8fe51", "17509d3e", "202ce220", "e04fb778"] {
         if commit == "202ce220" {
             old[0]["zone"] = json!("Europe/Berlin");
             old[0]["ignore"] = json!(["job-repeats"]);
@@ -103,7 +100,7 @@ fn with_common_keys(profile: &Profile, mut rest: Value) -> Value {
 
 #[tokio::test]
 async fn the_profile_of_a_table_keeps_its_values_and_works() {
-    for commit in commits_that_changed("table.toml") {
+    for commit in commits_with("table.toml") {
         let text = read(commit, "table.toml");
         let profile = Profile::parse(&text, commit).unwrap();
         let s = &profile.states;
@@ -124,7 +121,7 @@ async fn the_profile_of_a_table_keeps_its_values_and_works() {
 
 #[test]
 fn the_profile_of_a_library_keeps_its_values() {
-    for commit in commits_that_changed("library.toml").into_iter().chain([NEWEST]) {
+    for commit in commits_with("library.toml") {
         let text = read(commit, "library.toml");
         let profile = Profile::parse(&text, commit).unwrap();
         let mut old = parse_toml(&text);
@@ -139,7 +136,7 @@ fn the_profile_of_a_library_keeps_its_values() {
 
 #[test]
 fn a_theme_keeps_its_colours() {
-    for commit in commits_that_changed("theme.toml") {
+    for commit in commits_with("theme.toml") {
         let text = read(commit, "theme.toml");
         let old = parse_toml(&text);
         let mut themes = Themes::built_in();

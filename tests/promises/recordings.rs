@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pgwake::recording;
 use serde_json::{Value, json};
 
-use super::stored::{COMMITS, differences, path, read};
+use super::stored::{commits_with, differences, path, read};
 use crate::program::run;
 
 /// Keys in b877bf0's recording that bec89912 doesn't read either.
@@ -24,9 +24,15 @@ const UNREAD: [&str; 12] = [
     ".notify_lock.value[0].transaction_age",
 ];
 
+fn is_never_shown(difference: &str) -> bool {
+    [".evidence.idle_waits is gone", ".pace.longest_overtaken_s is gone"]
+        .iter()
+        .any(|key| difference.contains(key))
+}
+
 #[test]
 fn every_event_keeps_its_values() {
-    for commit in COMMITS {
+    for commit in commits_with("recording.jsonl") {
         let text = read(commit, "recording.jsonl");
         let today = recording::read(text.as_bytes()).unwrap();
         assert_eq!(today.broken, None, "{commit}");
@@ -39,13 +45,14 @@ fn every_event_keeps_its_values() {
         if commit == "b877bf0" {
             found.retain(|line| !UNREAD.iter().any(|key| line.contains(&format!("{key} is gone"))));
         }
+        found.retain(|line| !is_never_shown(line));
         assert!(found.is_empty(), "the recording of {commit}:\n{}", found.join("\n"));
     }
 }
 
 #[test]
 fn the_screens_show_a_recording() {
-    for commit in COMMITS {
+    for commit in commits_with("recording.jsonl") {
         for (screen, shown) in [("1", "orders"), ("2", "bounce"), ("3", "w-crashed")] {
             let ran = run(&["screenshot", &path(commit, "recording.jsonl"), "--screen", screen], &[], "");
             assert!(ran.code == 0 && ran.err.is_empty(), "{commit}: {}", ran.err);

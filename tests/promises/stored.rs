@@ -1,5 +1,6 @@
 //! Opens the files in `stored/`, and compares values with those in them.
 
+use std::path::Path;
 use std::thread;
 
 use pgwake::demo::Server;
@@ -9,18 +10,18 @@ use crate::program::run;
 use crate::support::{Db, connect, database, database_on};
 
 /// The commits whose files are stored, oldest first.
-pub const COMMITS: [&str; 11] = [
+const COMMITS: [&str; 12] = [
     "b877bf0", "bec89912", "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9",
-    "e04fb778", "f6593e11", "d6536417",
+    "e04fb778", "f6593e11", "d6536417", "9dc97e79",
 ];
 
-/// It changed no format, so it has only a library's profile.
-pub const NEWEST: &str = "9dc97e79";
+/// The commit whose dump has today's schema, and the jobs of every stored give-up.
+pub const V16: &str = "d6536417";
 
-/// The commits whose `file` differs from that of the commit before.
-pub fn commits_that_changed(file: &str) -> Vec<&'static str> {
-    let mut commits = COMMITS.to_vec();
-    commits.dedup_by_key(|commit| read(commit, file));
+pub fn commits_with(file: &str) -> Vec<&'static str> {
+    let commits =
+        Vec::from_iter(COMMITS.into_iter().filter(|commit| Path::new(&path(commit, file)).exists()));
+    assert!(!commits.is_empty(), "no commit has a {file}");
     commits
 }
 
