@@ -1,15 +1,14 @@
 //! `pgwake enqueue`: adds one job, or many from standard input with one wake-up per batch.
 
-use std::io::IsTerminal;
+use std::io::{BufRead, IsTerminal, Read};
 use std::time::Duration;
 
 use clap::Args;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Stdin};
 
 use super::{Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err};
 use crate::postgres::{Error, Purpose, Session, sqlstate};
 use crate::queue::{self, NewJob, Queue};
-use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16, parse_long_time};
+use crate::text::{decoded, parse_long_time};
 
 #[derive(Debug, Args)]
 pub struct EnqueueArgs {
@@ -106,11 +105,11 @@ fn choose_queue(mut queues: Vec<Queue>) -> Result<Queue, Failure> {
 }
 
 async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) -> NewJob) -> Outcome {
-    let mut lines = BufReader::new(tokio::io::stdin());
+    let mut lines = decoded(std::io::stdin());
     let (mut batch, mut added, mut number) = (Vec::with_capacity(BATCH), 0, 0_u64);
     let (mut first_of_batch, mut bytes) = (1_u64, 0);
     loop {
-        let line = next_line(&mut lines).await.map_err(|e| {
+        let line = next_line(&mut lines).map_err(|e| {
             let number = number + 1;
             Failure::failed(format!("standard input, line {number}: {e}; {added} jobs were added"))
         })?;
@@ -145,16 +144,15 @@ async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) ->
     }
 }
 
-async fn next_line(input: &mut BufReader<Stdin>) -> Result<Option<String>, String> {
+fn next_line(input: &mut impl BufRead) -> Result<Option<String>, String> {
     let mut bytes = Vec::new();
     let mut bounded = input.take((MAX_PAYLOAD_MIB << 20) + 1);
-    match bounded.read_until(b'\n', &mut bytes).await.map_err(|e| e.to_string())? as u64 {
+    match bounded.read_until(b'\n', &mut bytes).map_err(|e| e.to_string())? as u64 {
         0 => Ok(None),
         read if read > MAX_PAYLOAD_MIB << 20 => {
             Err(format!("a payload may have at most {MAX_PAYLOAD_MIB} MiB"))
         }
-        _ if is_utf16(&bytes) => Err(IS_UTF16.to_owned()),
-        _ => match str::from_utf8(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes)) {
+        _ => match str::from_utf8(&bytes) {
             Ok(line) => Ok(Some(line.trim_end_matches(['\r', '\n']).to_owned())),
             Err(_) => Err("this isn't UTF-8; save it as UTF-8".to_owned()),
         },

@@ -4,7 +4,7 @@
 //! whose give-up was killed. Format 1 has neither that number, nor the marks by which rows are recognized.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,7 @@ use super::operator_name;
 use crate::config::open_private_log;
 use crate::postgres::Error;
 use crate::queue::{SavedBatch, TableIdentity, UndoColumns};
-use crate::text::{clean, count, counted, quote_shell};
+use crate::text::{Decoded, clean, count, counted, decoded, quote_shell};
 
 const VERSION: u32 = 2;
 /// Longer than any first line, in bytes.
@@ -119,7 +119,7 @@ impl UndoWriter {
 pub(crate) struct UndoReader {
     pub header: UndoHeader,
     shown_path: String,
-    file: BufReader<File>,
+    file: Decoded<File>,
     lines: u64,
     jobs: u64,
     /// The first thing that was wrong with the lines so far.
@@ -136,12 +136,11 @@ impl UndoReader {
                 "{shown_path} isn't a file; name the one that the give-up printed"
             )));
         }
-        let mut file = BufReader::new(File::open(path).map_err(unreadable)?);
+        let mut file = decoded(File::open(path).map_err(unreadable)?);
         let mut line = Vec::new();
         file.by_ref().take(LONGEST_HEADER).read_until(b'\n', &mut line).map_err(unreadable)?;
-        let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&line);
         let header =
-            read_header(line, path).map_err(|why| Error::NotApplicable(format!("{shown_path} {why}")))?;
+            read_header(&line, path).map_err(|why| Error::NotApplicable(format!("{shown_path} {why}")))?;
         Ok(Self { header, shown_path, file, lines: 1, jobs: 0, flaw: None })
     }
 

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::model::{Event, Sample, Stamped};
-use crate::text::{BYTE_ORDER_MARK, IS_UTF16, is_utf16};
+use crate::text::decoded;
 
 /// Version of the format. Newer ones are refused.
 const VERSION: u32 = 1;
@@ -115,14 +115,10 @@ pub enum RecordError {
 }
 
 /// Reads a recording up to its end or the first damaged line. Figures of an older one get today's meaning.
-pub fn read(input: impl BufRead) -> Result<Recording, RecordError> {
-    let mut input = input;
+pub fn read(input: impl Read) -> Result<Recording, RecordError> {
+    let mut input = decoded(input);
     let header = next_line(&mut input)?.unwrap_or_default();
-    if is_utf16(&header) {
-        return Err(io::Error::other(IS_UTF16).into());
-    }
-    let header = header.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&header);
-    let header: Header = serde_json::from_slice(header).map_err(|_| RecordError::NotARecording)?;
+    let header: Header = serde_json::from_slice(&header).map_err(|_| RecordError::NotARecording)?;
     if header.pgwake_recording > VERSION {
         return Err(RecordError::TooNew(header.pgwake_recording));
     }

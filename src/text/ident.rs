@@ -85,11 +85,8 @@ pub fn quote_conninfo(value: &str) -> String {
 }
 
 pub fn quote_shell(value: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-.,:=@%+".contains(c);
-    if !value.is_empty() && value.chars().all(is_plain) {
-        return value.to_owned();
-    }
-    format!("'{}'", value.replace('\'', "'\\''"))
+    // A NUL would be the only error.
+    shlex::Quoter::new().allow_nul(true).quote(value).unwrap_or_default().into_owned()
 }
 
 /// Makes a statement safe to print without changing what it does. A quoted name that a terminal would obey or hide is

@@ -18,7 +18,7 @@ mod width;
 pub(crate) use apart::fit_apart;
 pub use clean::{clean, clean_block};
 pub(crate) use credentials::without_credentials;
-pub(crate) use encoding::{BYTE_ORDER_MARK, IS_UTF16, decode, is_utf16};
+pub(crate) use encoding::{Decoded, decoded};
 pub(crate) use format::at_most_ago;
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};
 pub(crate) use format::{job_name, rough_count, sentence, worker_name};

@@ -247,6 +247,14 @@ impl Screen {
         self.wait(part, |t| t.contains(part))
     }
 
+    /// Waits for the question, and until the terminal no longer shows what's typed.
+    pub fn wait_for_password_prompt(&self, part: &str) {
+        self.wait("a hidden prompt", |text| {
+            let modes = self.master.as_ref().unwrap().get_termios().unwrap().local_flags;
+            text.contains(part) && modes.iter_names().all(|(name, _)| name != "ECHO")
+        });
+    }
+
     pub fn press(&mut self, keys: &str) {
         self.writer.write_all(keys.as_bytes()).unwrap();
         self.writer.flush().unwrap();

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tempfile::NamedTempFile;
 use tokio::sync::{mpsc, watch};
 
 use crate::cli::{Failure, first_contact, load_profile};
-use crate::config::create_file;
 use crate::model::{Event, Offer, Sink, TableEvent, TableIntent, TableReading, WriteNeed};
 use crate::postgres::{Conninfo, Session, Slots};
 use crate::queue::profile::Profile;
@@ -256,11 +256,12 @@ fn file_name(queue: &str) -> String {
 /// An earlier file may have a person's comments, so it's kept under another name.
 fn write_profile(folder: &Path, path: &Path, text: &str) -> std::io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    let new = path.with_extension("toml.new");
-    create_file(&new, 0o600, true)?.write_all(text.as_bytes())?;
+    let mut new = NamedTempFile::new_in(folder)?;
+    new.write_all(text.as_bytes())?;
     if path.exists() {
         let mut old = (1..).map(|number| path.with_extension(format!("toml.old-{number}")));
-        fs::rename(path, old.find(|old| !old.exists()).unwrap_or_default())?;
+        fs::copy(path, old.find(|old| !old.exists()).unwrap_or_default())?;
     }
-    fs::rename(new, path)
+    new.persist(path)?;
+    Ok(())
 }

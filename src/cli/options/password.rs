@@ -1,16 +1,10 @@
 //! Asks for a password at the terminal when the server wants one, as psql does.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{ErrorKind, IsTerminal};
 use std::time::Duration;
 
-use crossterm::event;
-use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
-
 use crate::cli::{Connect, Failure, Outcome, run_to_end};
-use crate::config::keys::Key;
 use crate::postgres::{self, Conninfo, Secret};
-use crate::tui::state::{Cursor, Msg};
-use crate::tui::terminal;
 
 /// Timeout for probing whether the server wants a password. If the server doesn't respond, the command's own connection
 /// attempt waits longer and reports the error.
@@ -76,30 +70,11 @@ pub(in crate::cli) fn ask(conninfo: &mut Conninfo) -> Result<bool, Failure> {
     Ok(typed.map(|password| conninfo.set_password(Secret::from(password))).is_some())
 }
 
+/// `None` if the user gives up with Ctrl-C or Ctrl-D.
 fn read_typed(conninfo: &Conninfo) -> Result<Option<String>, Failure> {
-    read_hidden(&format!("Password for {}: ", conninfo.address()))
-        .map_err(|e| Failure::failed(format!("can't read the password: {e}")))
-}
-
-/// Reads a line without echo. Returns `None` if the user cancels. Echo is turned off before the prompt appears, because
-/// a fast typist or a password manager responds immediately.
-fn read_hidden(question: &str) -> io::Result<Option<String>> {
-    enable_raw_mode()?;
-    let line = io::stderr().write_all(question.as_bytes()).and_then(|()| read_line());
-    disable_raw_mode()?;
-    io::stderr().write_all(b"\n")?;
-    line
-}
-
-fn read_line() -> io::Result<Option<String>> {
-    let mut line = String::new();
-    loop {
-        match terminal::message(event::read()?) {
-            Some(Msg::Key(Key::Enter | Key::Ctrl('j'))) => return Ok(Some(line)),
-            Some(Msg::Key(Key::Ctrl('c' | 'd'))) => return Ok(None),
-            // Nobody could see the cursor, so it stays at the end.
-            Some(Msg::Key(key)) => Cursor::default().press(&mut line, key, usize::MAX),
-            _ => {}
-        }
+    match rpassword::prompt_password(format!("Password for {}: ", conninfo.address())) {
+        Ok(password) => Ok(Some(password)),
+        Err(e) if matches!(e.kind(), ErrorKind::Interrupted | ErrorKind::UnexpectedEof) => Ok(None),
+        Err(e) => Err(Failure::failed(format!("can't read the password: {e}"))),
     }
 }

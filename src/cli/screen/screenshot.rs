@@ -1,7 +1,7 @@
 //! `pgwake screenshot`: draws SVG pictures from recordings.
 
 use std::fs::File;
-use std::io::{BufReader, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -140,7 +140,7 @@ pub(in crate::cli) fn playback(
 pub(in crate::cli) fn open_recording(path: &Path) -> Result<Recording, Failure> {
     let failed = |e: recording::RecordError| Failure::failed(format!("{}: {e}", path.display()));
     let file = File::open(path).map_err(|e| failed(e.into()))?;
-    recording::read(BufReader::new(file)).map_err(failed)
+    recording::read(file).map_err(failed)
 }
 
 fn write(path: &Path, svg: &str) -> Outcome {

@@ -1,6 +1,17 @@
 //! Colour arithmetic: contrast, and the nearest of the fixed 256 colours.
 
+use anstyle::{Ansi256Color, RgbColor};
+use anstyle_lossy::palette::WIN10_CONSOLE;
+use anstyle_lossy::{rgb_to_xterm, xterm_to_rgb};
 use ratatui::style::Color;
+
+/// The first 16 colours, in their order.
+#[rustfmt::skip]
+const NAMED: [Color; 16] = [
+    Color::Black, Color::Red, Color::Green, Color::Yellow, Color::Blue, Color::Magenta, Color::Cyan, Color::Gray,
+    Color::DarkGray, Color::LightRed, Color::LightGreen, Color::LightYellow, Color::LightBlue, Color::LightMagenta,
+    Color::LightCyan, Color::White,
+];
 
 /// Black or white, whichever can be read on `bg`.
 pub(super) fn readable_on(bg: Color) -> Color {
@@ -12,35 +23,14 @@ pub(super) fn readable_on(bg: Color) -> Color {
 
 /// Red, green and blue, or `None` if the terminal decides.
 pub(in crate::tui) fn rgb(colour: Color) -> Option<(u8, u8, u8)> {
-    match colour {
-        Color::Rgb(r, g, b) => Some((r, g, b)),
-        Color::Indexed(i @ 16..=231) => {
-            let i = i - 16;
-            let part = |n: u8| if n == 0 { 0 } else { 55 + n * 40 };
-            Some((part(i / 36), part(i / 6 % 6), part(i % 6)))
-        }
-        Color::Indexed(i @ 232..) => {
-            let v = 8 + (i - 232) * 10;
-            Some((v, v, v))
-        }
-        // the first 16 colours depend on the terminal; these are common values
-        Color::Black | Color::Indexed(0) => Some((0, 0, 0)),
-        Color::Red | Color::Indexed(1) => Some((205, 0, 0)),
-        Color::Green | Color::Indexed(2) => Some((0, 205, 0)),
-        Color::Yellow | Color::Indexed(3) => Some((205, 205, 0)),
-        Color::Blue | Color::Indexed(4) => Some((0, 0, 238)),
-        Color::Magenta | Color::Indexed(5) => Some((205, 0, 205)),
-        Color::Cyan | Color::Indexed(6) => Some((0, 205, 205)),
-        Color::White | Color::Gray | Color::Indexed(7 | 15) => Some((229, 229, 229)),
-        Color::DarkGray | Color::Indexed(8) => Some((127, 127, 127)),
-        Color::LightRed | Color::Indexed(9) => Some((255, 0, 0)),
-        Color::LightGreen | Color::Indexed(10) => Some((0, 255, 0)),
-        Color::LightYellow | Color::Indexed(11) => Some((255, 255, 0)),
-        Color::LightBlue | Color::Indexed(12) => Some((92, 92, 255)),
-        Color::LightMagenta | Color::Indexed(13) => Some((255, 0, 255)),
-        Color::LightCyan | Color::Indexed(14) => Some((0, 255, 255)),
-        Color::Reset => None,
-    }
+    let index = match colour {
+        Color::Rgb(r, g, b) => return Some((r, g, b)),
+        Color::Indexed(index) => index,
+        named => u8::try_from(NAMED.iter().position(|known| *known == named)?).ok()?,
+    };
+    // The first 16 depend on the terminal. VGA's palette would take yellow for a dark colour.
+    let RgbColor(r, g, b) = xterm_to_rgb(Ansi256Color(index), WIN10_CONSOLE);
+    Some((r, g, b))
 }
 
 /// Relative luminance, 0–1.
@@ -65,12 +55,7 @@ pub(super) fn contrast(a: Color, b: Color) -> Option<f64> {
 /// The nearest of the fixed 256 colours.
 pub(super) fn nearest(colour: Color) -> Color {
     let Color::Rgb(r, g, b) = colour else { return colour };
-    let distance = |i: u8| {
-        let Some((x, y, z)) = rgb(Color::Indexed(i)) else { return i32::MAX };
-        let d = |a: u8, b: u8| (i32::from(a) - i32::from(b)).pow(2);
-        d(r, x) + d(g, y) + d(b, z)
-    };
-    (16..=255).min_by_key(|i| distance(*i)).map_or(colour, Color::Indexed)
+    Color::Indexed(rgb_to_xterm(RgbColor(r, g, b)).index())
 }
 
 #[cfg(test)]

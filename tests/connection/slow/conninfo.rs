@@ -285,7 +285,7 @@ fn bare() -> String {
 #[test]
 fn a_missing_password_is_asked_for_once_and_not_shown() {
     let mut screen = Screen::start(&["migrate", &bare()], &[], (120, 10));
-    screen.wait_for("Password for postgres@127.0.0.1:");
+    screen.wait_for_password_prompt("Password for postgres@127.0.0.1:");
     screen.press(&format!("{PASSWORD}\r"));
     let (code, _) = screen.end();
     let text = screen.text();
@@ -294,21 +294,22 @@ fn a_missing_password_is_asked_for_once_and_not_shown() {
     assert!(!String::from_utf8_lossy(&screen.raw()).contains("p@ss"), "{text}");
 
     let mut screen = Screen::start(&["migrate", &bare()], &[], (120, 10));
-    screen.wait_for("Password for");
+    screen.wait_for_password_prompt("Password for");
     screen.press("wr0ng\r");
     assert_eq!(screen.end().0, 1);
     screen.wait_for("28P01");
     assert!(!String::from_utf8_lossy(&screen.raw()).contains("wr0ng"));
 
     let mut screen = Screen::start(&["migrate", &bare()], &[], (120, 10));
-    screen.wait_for("Password for");
+    screen.wait_for_password_prompt("Password for");
     screen.press(&format!("wr0ng\u{15}{PASSWORD}!\u{7f}\r"));
     assert_eq!(screen.end().0, 0, "{}", screen.text());
 
-    let mut screen = Screen::start(&["migrate", &bare()], &[], (120, 10));
-    screen.wait_for("Password for");
+    let script = r#""$PGWAKE" migrate "$CONN"; echo "code $?""#;
+    let mut screen = Screen::shell(script, &[("CONN", &bare())], (120, 10));
+    screen.wait_for_password_prompt("Password for");
     screen.press("wr0ng\u{3}");
-    assert_eq!(screen.end().0, 130, "Ctrl-C gives up");
+    screen.wait_for("code 130");
 }
 
 #[test]

@@ -81,7 +81,7 @@ async fn a_password_is_asked_for_when_its_row_is_opened() {
     let mut screen = Screen::start(&["--fleet"], &config.env(), SIZE);
     wait_for_row(&screen, &["▶", "shop", "needs a password"]);
     screen.press("\r");
-    screen.wait_for("Password for postgres@");
+    screen.wait_for_password_prompt("Password for postgres@");
     screen.press(&format!("{}\r", *PASSWORD));
     screen.wait_for("Oldest ready");
     screen.press(ESC);

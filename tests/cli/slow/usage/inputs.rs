@@ -25,7 +25,7 @@ fn a_configuration_is_read_in_any_usual_encoding_or_refused_with_the_reason() {
         assert!(read(&bytes).out.contains("oldest_ready = \"100s\""));
     }
     assert!(read(b"\n# caf\xE9\n").err.contains("line 2: this isn't UTF-8"));
-    assert!(read(&utf16(text)[2..]).err.contains("this is UTF-16"));
+    assert_eq!(read(&utf16(text)[2..]).code, 2, "UTF-16 needs its mark");
     assert!(run(&["config", "--config", "/dev/zero"], &[], "").err.contains("limit of 4 MiB"));
 }
 
@@ -37,7 +37,7 @@ fn own_themes_are_found_and_a_mistake_is_named_with_file_and_line() {
     fs::create_dir(&themes).unwrap();
     fs::write(themes.join("._Mine.toml"), b"\0\x05\x16\x07").unwrap();
     let recording = folder.path().join("saved.jsonl");
-    fs::write(&recording, format!("\u{FEFF}{}", fs::read_to_string(RECORDING).unwrap())).unwrap();
+    fs::write(&recording, utf16(&fs::read_to_string(RECORDING).unwrap())).unwrap();
     let draw = |colour: &str| {
         let theme = format!("name = 'mine'\ninherits = 'nord'\n[palette]\ngreen = '{colour}'\n");
         fs::write(themes.join("Mine.TOML"), theme).unwrap();
