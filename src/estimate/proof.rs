@@ -237,7 +237,6 @@ mod tests {
                 Proof::JobsKeepVanishing => change.do_jobs_keep_vanishing = true,
                 Proof::NewJobFailed => scene.attempts.all.last_failure_s = Some(9.0),
                 Proof::StartSeen => change.has_new_job_started = true,
-                Proof::SuccessOnPages | Proof::RecordedStart => continue,
                 // It stands in for all others. The example of `pace` has it.
                 Proof::NotRuledOut => continue,
             }

@@ -45,7 +45,8 @@ pub(crate) use jobs::payloads::Payloads;
 #[doc(hidden)]
 pub use messages::{event::*, intent::*};
 pub(crate) use progress::done_source::DoneSource;
-pub(crate) use progress::failure_times::{FailureTimes, TimeSpan};
+#[doc(hidden)]
+pub use progress::failure_times::{FailureTimes, TimeSpan};
 pub(crate) use progress::past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord};
 pub(crate) use progress::proof::Proof;
 pub(crate) use progress::unserved::Unserved;

@@ -114,7 +114,7 @@ pub enum RecordError {
     TooNew(u32),
 }
 
-/// Reads a recording up to its end or the first damaged line. Figures of an older one get today's meaning.
+/// Reads a recording up to its end or the first damaged line. An older one comes in today's form.
 pub fn read(input: impl Read) -> Result<Recording, RecordError> {
     let mut input = decoded(input);
     let header = next_line(&mut input)?.unwrap_or_default();
@@ -130,14 +130,14 @@ pub fn read(input: impl Read) -> Result<Recording, RecordError> {
             continue;
         }
         match parse_event(&line, &mut samples) {
-            Ok(event) => out.events.push(event),
+            Ok(event) => out.events.extend(event),
             Err(e) => {
                 out.broken = Some(format!("line {number}: {e}"));
                 break;
             }
         }
     }
-    out.upgrade();
+    older::complete_samples(&mut out.events);
     Ok(out)
 }
 
@@ -154,15 +154,12 @@ fn next_line(input: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// `samples` holds the last sample of each queue.
-fn parse_event(line: &[u8], samples: &mut BTreeMap<String, Value>) -> Result<Stamped, String> {
-    // Old recordings call a queue a ledger.
-    let line = String::from_utf8_lossy(line)
-        .replace("\"ledger\":", "\"queue\":")
-        .replace("\"ledgers\":", "\"queues\":");
-    let line: Value = serde_json::from_str(&line).map_err(|e| explain(&e))?;
+fn parse_event(line: &[u8], samples: &mut BTreeMap<String, Value>) -> Result<Option<Stamped>, String> {
+    let mut line: Value = serde_json::from_str(&String::from_utf8_lossy(line)).map_err(|e| explain(&e))?;
     if line.get("event").is_some() {
-        return serde_json::from_value(line).map_err(|e| explain(&e));
+        return older::read_event(line).map_err(|e| explain(&e));
     }
+    older::rename_in_sample_line(&mut line);
     let line: SampleLine = serde_json::from_value(line).map_err(|e| explain(&e))?;
     let SampleLine { mono_ms, wall, queue, taken_at, content } = line;
     let folded = match content {
@@ -177,8 +174,8 @@ fn parse_event(line: &[u8], samples: &mut BTreeMap<String, Value>) -> Result<Sta
     samples.insert(queue, folded);
     let time = serde_json::to_value(taken_at).map_err(|e| explain(&e))?;
     delta::unfold_time(&mut value, time.as_str().unwrap_or_default());
-    let sample: Sample = serde_json::from_value(value).map_err(|e| explain(&e))?;
-    Ok(Stamped { mono_ms, wall, event: Event::Sample(Box::new(sample)) })
+    let sample = older::read_sample(value).map_err(|e| explain(&e))?;
+    Ok(Some(Stamped { mono_ms, wall, event: Event::Sample(Box::new(sample)) }))
 }
 
 fn explain(e: &serde_json::Error) -> String {

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use chrono::TimeDelta;
+use chrono::{DateTime, TimeDelta, Utc};
 use pgwake::config::keys::Key;
 use pgwake::model::*;
 use pgwake::text::clean;
@@ -125,6 +125,17 @@ pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Re
     )
 }
 
+pub fn failure_times(
+    job_type: &str,
+    jobs: u64,
+    first: DateTime<Utc>,
+    last: DateTime<Utc>,
+) -> Vec<FailureTimes> {
+    let times =
+        FailureTimes { job_type: job_type.into(), jobs, spans: vec![TimeSpan { first, last, jobs }] };
+    if jobs > 0 { vec![times] } else { Vec::new() }
+}
+
 /// A pass of the slow sampler that found jobs in every state.
 pub fn some_backlog(second: u64) -> Backlog {
     let mut b = no_backlog(second);
@@ -157,8 +168,13 @@ pub fn some_backlog(second: u64) -> Backlog {
         at_limit: 0,
         is_estimate: false,
         began_earlier: false,
-        times: Vec::new(),
-        given_up: Some(false),
+        times: failure_times(
+            "invoice.render",
+            jobs,
+            at - TimeDelta::seconds(9_000),
+            at - TimeDelta::seconds(last),
+        ),
+        given_up: false,
         retrying: 0,
         last_retry: None,
         left_behind: 0,
@@ -189,7 +205,7 @@ pub fn some_backlog(second: u64) -> Backlog {
     b
 }
 
-/// Its running jobs are those of the newest sample, as the sampler has them.
+/// Its running jobs, and the time of its counts, are those of the newest sample, as the sampler has them.
 fn slow(app: &mut App, second: u64, mut backlog: Backlog) {
     if let Some(leases) = app.sample().and_then(|sample| sample.leases.current())
         && let Some(running) = backlog.running.current()
@@ -205,6 +221,12 @@ fn slow(app: &mut App, second: u64, mut backlog: Backlog) {
         }
         (running.seen, running.types) = (types.iter().map(|of| of.jobs).sum(), types);
         backlog.running = backlog.running.map(|_| running);
+    }
+    let Backlog { ready, scheduled, running, failed, cancelled, blocked, .. } = &mut backlog;
+    for jobs in [ready, scheduled, running, failed, cancelled, blocked] {
+        if let (Some(counted), Some(sample)) = (jobs.current(), app.sample()) {
+            *jobs = Reading::new(counted.clone(), jobs.quality(), sample.taken_at);
+        }
     }
     send(app, second as f64, Event::Backlog(Box::new(backlog)));
 }

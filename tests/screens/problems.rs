@@ -21,7 +21,7 @@ fn observe(app: &mut App, second: u64, change: impl FnOnce(&mut Sample)) {
 }
 
 /// The last of these jobs failed `ago` seconds before the end. Another type has an everyday error.
-fn count_failed(app: &mut App, jobs: u64, ago: i64) {
+fn failures(jobs: u64, ago: i64) -> Backlog {
     let mut backlog = no_backlog(END);
     let last = backlog.taken_at - TimeDelta::seconds(ago);
     let cause = |cause: &str, job_type: &str, jobs| Cause {
@@ -31,12 +31,17 @@ fn count_failed(app: &mut App, jobs: u64, ago: i64) {
         types: 1,
         first: Some(last - TimeDelta::seconds(100)),
         last: Some(last),
+        times: failure_times(job_type, jobs, last - TimeDelta::seconds(100), last),
         ..Cause::default()
     };
     let causes = vec![cause(ERROR, "charge_card", jobs), cause("mailbox full", "mail", 4)];
     backlog.causes = Reading::exact(Causes { causes, ..Causes::default() }, backlog.taken_at);
     backlog.failed = looked(END, false, &[("charge_card", jobs, None), ("mail", 4, None)]);
-    send(app, END as f64, Event::Backlog(Box::new(backlog)));
+    backlog
+}
+
+fn count_failed(app: &mut App, jobs: u64, ago: i64) {
+    send(app, END as f64, Event::Backlog(Box::new(failures(jobs, ago))));
 }
 
 fn end_with(s: &mut Sample, types: &[&str], outcomes: &Outcomes) {
@@ -74,9 +79,18 @@ fn succeed(s: &mut Sample) {
 /// A bad deploy, and a worker with three old jobs and a new one.
 fn incident(holder: &str, is_dead: bool) -> App {
     let mut app = connected(setup());
-    count_failed(&mut app, 510, 0);
     observe(&mut app, END, |s| {
         fail(s, &["charge_card"]);
+        let Backlog { ready, running, failed, causes, .. } = failures(510, 0);
+        let mut retries = looked(END, false, &[("charge_card", 82, None)]);
+        retries.current_mut().unwrap().types[0].retrying = 82;
+        let by_type = [
+            (JobState::Ready, ready),
+            (JobState::Scheduled, retries),
+            (JobState::Running, running),
+            (JobState::Failed, failed),
+        ];
+        s.groups = JobGroups { by_type: by_type.into(), causes };
         if is_dead {
             s.workers =
                 Reading::exact(vec![worker_row("alive", END, 1), worker_row(holder, END, 200)], s.taken_at);

@@ -653,28 +653,6 @@ fn a_lesson_opens_its_screen_and_its_box_stays_until_it_is_closed() {
 }
 
 #[test]
-fn in_an_old_recording_the_box_of_a_fault_says_when_it_was_noticed_and_when_it_was_fixed() {
-    let mut app = calm();
-    let expected = ["trouble", "well"].map(|text| Expected { text: text.into(), outcome: None }).into();
-    let guide = Guide { title: "lock every due job".into(), expected, ..Guide::default() };
-    let mut now = END as f64;
-    send(&mut app, now, Event::Guide(guide));
-    let outcomes = |app: &App| -> Vec<_> {
-        app.world().guide.as_ref().unwrap().0.expected.iter().map(|e| e.outcome).collect()
-    };
-    send(&mut app, now + 1.0, Event::Sample(Box::new(flowing(END + 1, 3.0, 3.0, 0))));
-    assert_eq!(outcomes(&app), [None, None], "all is well so far");
-    let loss = ErrorDetails { sqlstate: None, message: "gone".into() };
-    send(&mut app, now + 2.0, Event::Link(Link::Down(loss)));
-    now += 3.0;
-    send(&mut app, now, Event::Sample(Box::new(flowing(END + 3, 3.0, 3.0, 0))));
-    assert_eq!(outcomes(&app), [Some((true, 3.0)), None]);
-    send(&mut app, now + 1.0, Event::Link(Link::Up(Box::new(server()))));
-    send(&mut app, now + 2.0, Event::Sample(Box::new(flowing(END + 5, 3.0, 3.0, 0))));
-    assert_eq!(outcomes(&app), [Some((true, 3.0)), Some((true, 5.0))]);
-}
-
-#[test]
 fn the_answer_to_a_search_doesnt_replace_what_was_opened_meanwhile() {
     let mut app = busy();
     keys(&mut app, "2/4700");

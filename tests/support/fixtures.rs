@@ -133,7 +133,6 @@ pub fn quiet(second: u64) -> Sample {
     s.notify_lock = Reading::exact(NotifyLock::default(), at);
     s.connections = Reading::exact((14, 100), at);
     s.evidence = Evidence {
-        idle_waits: Reading::exact(0.0, at),
         old_snapshot: Reading::exact(None, at),
         table_locks: Reading::exact(Vec::new(), at),
         locked_rows: Reading::exact(LockedRows::default(), at),

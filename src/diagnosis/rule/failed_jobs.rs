@@ -54,10 +54,6 @@ pub(in crate::diagnosis) struct Counted {
 /// The jobs that wait for a retry, or run one. `None` stands for all types.
 pub(in crate::diagnosis) fn retrying(facts: Facts<'_>, job_type: Option<&str>) -> Counted {
     let listed = facts.outcomes(job_type).map_or(0, |outcomes| outcomes.retrying);
-    if facts.sample.groups.is_unread() {
-        // An older recording.
-        return Counted { jobs: listed, quality: Quality::Exact };
-    }
     let found = count_open(facts, job_type, |of| of.retrying.saturating_sub(of.at_limit));
     // The list doesn't say which of its jobs have an attempt left.
     if found.quality != Quality::Exact && listed > found.jobs && at_limit(facts, job_type).jobs == 0 {
@@ -191,10 +187,8 @@ fn counted_failures(facts: Facts<'_>, job_type: &str) -> Counted {
     let by_type = facts.backlog.and_then(|backlog| backlog.failed.value());
     if job_type.is_empty() {
         let all = &facts.sample.counts.failed;
-        // An older recording has only the types.
-        let counted = facts.sample.counts.given_up.as_ref().and_then(|jobs| jobs.value().copied());
         let given_up =
-            counted.unwrap_or_else(|| by_type.iter().flat_map(|it| &it.types).map(|of| of.given_up).sum());
+            facts.sample.counts.given_up.as_ref().and_then(|jobs| jobs.value()).map_or(0, |jobs| *jobs);
         return Counted {
             jobs: all.value().map_or(0, |jobs| jobs.saturating_sub(given_up)),
             quality: all.quality(),
@@ -213,10 +207,8 @@ pub(in crate::diagnosis) fn left_behind(facts: Facts<'_>, known: &[Spell]) -> Ve
     let (over, open): (Vec<&Spell>, Vec<&Spell>) = known.iter().partition(|spell| spell.until.is_some());
     let mut rows = Vec::new();
     if let Some(all) = facts.backlog.and_then(|backlog| backlog.causes.value()) {
-        for cause in all
-            .causes
-            .iter()
-            .filter(|cause| cause.jobs > 0 && !cause.cause.is_empty() && !cause.is_given_up())
+        for cause in
+            all.causes.iter().filter(|cause| cause.jobs > 0 && !cause.cause.is_empty() && !cause.given_up)
         {
             if !open.iter().any(|spell| may_have_type(cause, &spell.summary.subject)) {
                 rows.extend(left_of_cause(facts, cause, all.quality_of(cause), &over));

@@ -36,14 +36,6 @@ impl Deaths {
     pub(super) fn of<'a>(causes: impl IntoIterator<Item = &'a Cause>, job_type: &str) -> Self {
         let mut found = Self::default();
         for cause in causes {
-            let may_have_type = job_type.is_empty() || cause.types > 1 || cause.job_type == job_type;
-            // An older recording has only the first and the last time.
-            if cause.times.is_empty() && may_have_type && !cause.is_given_up() {
-                found.jobs += cause.jobs;
-                if let (Some(first), Some(last), 1..) = (cause.first, cause.last, cause.jobs) {
-                    found.spans.push(TimeSpan { first, last, jobs: cause.jobs });
-                }
-            }
             for times in
                 cause.times.iter().filter(|times| job_type.is_empty() || times.job_type == job_type)
             {

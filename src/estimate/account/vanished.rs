@@ -94,7 +94,6 @@ impl Vanished {
             last_minute: minute.tally(),
             arrived: minute.inserted as u64,
             lately: all.tally(),
-            ..SeenEnds::default()
         })
     }
 

@@ -52,7 +52,7 @@ pub struct Activity {
     /// Read only while jobs arrive, wait or run, and only where workers don't report to pgwake.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub sessions: Reading<WorkerSessions>,
-    /// `None` in recordings from before pgwake followed it.
+    /// `None` until the sample has been estimated.
     pub pace: Option<Pace>,
     /// By name. Empty unless the table is known to have several named queues.
     #[doc(hidden)]
@@ -74,13 +74,9 @@ pub struct Activity {
     /// Only in somebody else's table, and only while its counts are exact.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen_ends: Option<SeenEnds>,
-    /// `None` if the queue has no source for that rate, and in older recordings.
+    /// `None` if the queue has no source for that rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub done_source: Option<crate::model::DoneSource>,
-    /// No sample has one. The field stays for programs that name it.
-    #[doc(hidden)]
-    #[serde(skip)]
-    pub turnover: Option<Turnover>,
 }
 
 /// The jobs that came and went between two samples.
@@ -97,7 +93,7 @@ pub struct Turnover {
 }
 
 /// The jobs that left the table while pgwake watched, as successes. That's an upper bound, because a job that was deleted
-/// or rolled back looks like one. Only older recordings have failures here.
+/// or rolled back looks like one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SeenEnds {
@@ -107,22 +103,6 @@ pub struct SeenEnds {
     pub lately: Tally,
     /// Jobs that arrived in the last minute.
     pub arrived: u64,
-    /// Only in older recordings: the time in which most attempts failed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub failing: Option<FailingSpell>,
-    /// Only in older recordings: the time in which one type had all failures.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub one_type_failing: Option<FailingSpell>,
-    /// Only in older recordings: the time in which running jobs piled up and none ended.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub unfinished: Option<FailingSpell>,
-}
-
-/// The time until now in which most attempts failed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct FailingSpell {
-    pub seconds: f64,
-    pub ends: Tally,
 }
 
 impl Activity {
@@ -510,9 +490,6 @@ pub struct Pace {
     pub dropped: Option<u64>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
-    /// Only in older recordings: the longest wait of a job that others overtook, and that then started.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub longest_overtaken_s: Option<f64>,
     /// Leases that pgwake saw come and go, by type.
     pub runs: Vec<SeenRuns>,
     #[serde(skip_serializing_if = "Option::is_none")]

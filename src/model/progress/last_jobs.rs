@@ -84,7 +84,7 @@ pub struct Surge {
     /// Its pace now: this many jobs have failed within `last_jobs_s`.
     pub last_jobs: u64,
     pub last_jobs_s: f64,
-    /// About what share they have beside the jobs that were seen to go. `None` in older recordings.
+    /// About what share they have beside the jobs that were seen to go. `None` until the surge has been weighed.
     pub failed_share: Option<f64>,
     /// Whether pgwake hasn't watched for long enough to know that share.
     pub is_too_early: bool,

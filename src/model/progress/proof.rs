@@ -16,14 +16,10 @@ text_enum! {
         WorkerReport = "a worker reported a success",
         /// One of the first jobs in line, which pgwake follows by id.
         FollowedJobDone = "a waiting job is now done",
-        /// Only in older recordings.
-        SuccessOnPages = "the table's pages show a new success",
         RunEnded = "a job has finished",
         JobsKeepVanishing = "waiting jobs keep leaving the table",
         NewJobFailed = "a new job ran and failed",
         StartSeen = "a new job was seen to start",
-        /// Only in older recordings.
-        RecordedStart = "the table records the start of a new job",
         /// Nothing proves work. But pgwake wasn't looking, and the table wouldn't show it.
         NotRuledOut = "work until then can't be ruled out",
     }

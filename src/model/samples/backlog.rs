@@ -95,9 +95,6 @@ pub struct ByType {
     pub seen: u64,
     /// Whether there are more rows than were read, so a count that isn't an estimate means "at least".
     pub more: bool,
-    /// Only in older recordings: types that have ready jobs, but none among the rows that were read.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub beyond: Vec<TypeCount>,
     /// Whether no type is missing, even though there are `more` rows.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_all_types: bool,
@@ -167,19 +164,15 @@ pub struct Cause {
     /// Whether `jobs` comes from a sample of the table, or from an earlier count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,
-    /// Whether a person gave up all of these jobs, by `job.given_up` in the profile. `None` in older recordings.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub given_up: Option<bool>,
-    /// When the jobs of each type failed for good. Empty in older recordings.
+    /// Whether a person gave up all of these jobs, by `job.given_up` in the profile.
+    #[serde(default)]
+    pub given_up: bool,
+    /// When the jobs of each type failed for good.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub times: Vec<FailureTimes>,
 }
 
 impl Cause {
-    pub(crate) fn is_given_up(&self) -> bool {
-        self.given_up == Some(true)
-    }
-
     pub(crate) fn all_jobs(&self) -> u64 {
         self.jobs + self.retrying + self.left_behind + self.at_limit
     }
@@ -266,7 +259,7 @@ pub struct Backlog {
     pub blocked: Reading<ByType>,
     pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
-    /// Everything that keeps the server from removing dead rows or old WAL, oldest first. Recordings use its old name.
+    /// Everything that keeps the server from removing dead rows or old WAL, oldest first.
     #[serde(rename = "pins")]
     pub vacuum_blockers: Reading<Vec<VacuumBlocker>>,
     pub inconsistent: Reading<Inconsistent>,

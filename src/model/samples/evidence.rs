@@ -196,8 +196,6 @@ pub struct Evidence {
     pub read_only: Reading<bool>,
     /// On a standby: seconds behind the primary.
     pub behind: Reading<f64>,
-    /// Only in older recordings: the share of the last 15 seconds in which jobs were due but none was running, 0 to 1.
-    pub idle_waits: Reading<f64>,
     /// The snapshot that slows down reads at the head of the queue. Set only while those reads are slow.
     pub old_snapshot: Reading<Option<OldSnapshot>>,
 }
@@ -206,7 +204,6 @@ pub struct Evidence {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OldSnapshot {
-    /// Recordings use the old name of this field.
     #[serde(rename = "pin")]
     pub blocker: VacuumBlocker,
     /// Time that the server took to read the first jobs.

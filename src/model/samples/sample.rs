@@ -193,7 +193,7 @@ impl Pause {
     }
 }
 
-/// The state of a queue at one moment. Values that are missing in older recordings are unknown.
+/// The state of a queue at one moment. A value that a recording lacks is unknown.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Sample {
@@ -203,7 +203,6 @@ pub struct Sample {
     /// By the server's clock.
     pub taken_at: DateTime<Utc>,
     pub counts: Counts,
-    /// Older recordings have them in a [`crate::model::Backlog`].
     #[serde(skip_serializing_if = "JobGroups::is_unread")]
     pub groups: JobGroups,
     /// Jobs of these types don't count as ready.

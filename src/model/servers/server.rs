@@ -33,7 +33,7 @@ text_enum! {
     }
 }
 
-/// A queue. Older recordings lack the fields with defaults.
+/// A queue.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct QueueFacts {
     pub name: String,

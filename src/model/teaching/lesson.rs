@@ -125,7 +125,7 @@ pub struct Guide {
     /// Beginning and end of the lesson, by the server's clock.
     pub since: Option<DateTime<Utc>>,
     pub until: Option<DateTime<Utc>>,
-    /// `None` for a lesson, and for a fault in an old recording.
+    /// `None` for a lesson.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub injection: Option<Injection>,
@@ -155,17 +155,6 @@ impl Guide {
             advice: what_happened,
             injection: Some(injection),
             ..Self::default()
-        }
-    }
-
-    /// Ticks off the next step of a fault in an old recording, which has two: trouble, and its end. `is_well`: the
-    /// headline reports no trouble.
-    pub fn follow_fault(&mut self, is_well: bool, seconds: f64) {
-        let wanted = [false, true];
-        let next = self.expected.iter_mut().zip(wanted).find(|(e, _)| e.outcome.is_none());
-        if let Some((expected, _)) = next.filter(|(_, wanted)| self.lesson.is_none() && is_well == *wanted)
-        {
-            expected.outcome = Some((true, seconds));
         }
     }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::{ScanReason, Step, Who};
 
-/// The SQL behind a lesson's steps. Empty for a fault, and in old recordings.
+/// The SQL behind a lesson's steps. Empty for a fault.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LessonScript {

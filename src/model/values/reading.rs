@@ -125,7 +125,7 @@ impl<T> Reading<T> {
         Self { value: Some(value), quality: Quality::Estimate, at: Some(at), trouble: None }
     }
 
-    pub(crate) fn new(value: T, quality: Quality, at: DateTime<Utc>) -> Self {
+    pub fn new(value: T, quality: Quality, at: DateTime<Utc>) -> Self {
         Self { value: Some(value), quality, at: Some(at), trouble: None }
     }
 
@@ -206,6 +206,10 @@ impl<T> Reading<T> {
     /// Why the read failed, or was put off.
     pub(crate) fn missed(&self) -> Option<&Trouble> {
         self.trouble().filter(|why| why.is_failure() || matches!(why, Trouble::Skipped(_)))
+    }
+
+    pub(crate) fn value_mut(&mut self) -> Option<&mut T> {
+        self.value.as_mut()
     }
 
     pub(crate) fn current_mut(&mut self) -> Option<&mut T> {

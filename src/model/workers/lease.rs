@@ -89,7 +89,7 @@ pub struct Lease {
     /// Earlier leases that expired without a result, if attempts don't include them.
     pub expiries: Option<i64>,
     /// When the lease began. `None` if the table doesn't record it.
-    #[serde(default, alias = "seen_since")]
+    #[serde(default)]
     pub since: Option<DateTime<Utc>>,
     #[serde(default, skip_serializing_if = "Counting::is_default")]
     pub counting: Counting,

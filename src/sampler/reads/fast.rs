@@ -371,7 +371,6 @@ fn collect_evidence(
         // The callers fill in these three.
         behind: Reading::default(),
         read_only: Reading::default(),
-        idle_waits: Reading::default(),
         old_snapshot: match &server.blockers {
             None => Reading::exact(history.readings.low_mark.old_snapshot(), now),
             Some(blockers) => blockers.map(|blockers| {

@@ -187,7 +187,7 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
         .then(|| format!("{} with no attempt left", quality.counted(cause.at_limit, "job")));
     let or_earlier = if cause.began_earlier { ", or earlier" } else { "" };
     page.fields([
-        (if cause.is_given_up() { "given up" } else { "failed" }, quality.counted(cause.jobs, "job")),
+        (if cause.given_up { "given up" } else { "failed" }, quality.counted(cause.jobs, "job")),
         ("retrying", retrying.unwrap_or_default()),
         ("at limit", at_limit.unwrap_or_default()),
         ("type", types),

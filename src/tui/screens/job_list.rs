@@ -79,9 +79,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
 /// A list that couldn't be read has no number.
 fn count_title(ui: Ui<'_>, list: &JobList) -> Option<Piece> {
     let (jobs, progress) = (list.jobs.value()?, &list.progress);
-    // Older recordings don't say whether a list is cut.
-    let is_full = jobs.chunk_by(|a, b| a.state == b.state).any(|of| of.len() as u64 >= list.limit);
-    let more = match progress.is_cut || is_full {
+    let more = match progress.is_cut {
         true => " shown, more match",
         false if progress.is_running || progress.unread.is_some() => " so far",
         false => "",

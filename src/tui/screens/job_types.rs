@@ -70,12 +70,9 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
 
 /// Age of the per-type counts in seconds, and whether they are stale.
 fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
-    let (backlog, at) = ui.app.queue()?.backlog.as_ref()?;
+    let (_, at) = ui.app.queue()?.backlog.as_ref()?;
     let seconds = ui.app.shown_now(ui.now).mono.saturating_sub(*at).as_secs_f64();
-    if ui.app.sample().is_some_and(|sample| !sample.groups.is_unread()) {
-        return Some((seconds, ui.app.is_stale(ui.now)));
-    }
-    Some((seconds, seconds > backlog.interval_ms as f64 / 500.0 + 5.0))
+    Some((seconds, ui.app.is_stale(ui.now)))
 }
 
 /// What's said beside the list's title: its filter, and what it lacks.
@@ -125,13 +122,6 @@ fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
     };
     if is_old {
         pieces.push(ui.piece(format!(" · counted {}", ago(seconds)), Role::Warn));
-    } else if sample.groups.is_unread() {
-        // An older recording.
-        if seconds > SAME_MOMENT_S * 2.0
-            && b.ready.value().map(|ready| &ready.seen) != sample.counts.ready.value()
-        {
-            pieces.push(ui.piece(format!(" · counted {}", ago(seconds)), Role::Dim));
-        }
     } else if let Some((at, state)) = JobState::OPEN_OR_FAILED.into_iter().filter_map(earlier).min() {
         let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
         pieces.push(ui.piece(format!(" · {} jobs as of {}", state.word(), ago(seconds)), Role::Dim));

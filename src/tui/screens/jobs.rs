@@ -81,7 +81,7 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     title.extend(filter_title(ui, List::Causes));
     let all = ui.app.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |found| &found.causes);
     let failed = ui.app.sample().map(|sample| sample.counts.failed.clone()).unwrap_or_default();
-    title.extend(failed_title(ui, &failed, all));
+    title.extend(failed_title(ui, &failed));
     let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
     if retrying > 0 {
         let is_cut = ui.app.backlog().and_then(|b| b.causes.value()).is_some_and(|found| found.is_cut);
@@ -139,19 +139,14 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 }
 
 /// ` · 49 failed for good · 500 given up`.
-fn failed_title(ui: Ui<'_>, failed: &Reading<u64>, causes: &[Cause]) -> Vec<Piece> {
+fn failed_title(ui: Ui<'_>, failed: &Reading<u64>) -> Vec<Piece> {
     let mut pieces = Vec::new();
     let Some(&total) = failed.value().filter(|jobs| **jobs > 0 || !failed.is_bound()) else {
         return pieces;
     };
     let counted = ui.app.sample().and_then(|sample| sample.counts.given_up.as_ref());
-    // Older recordings have only the causes.
-    let of_causes = causes.iter().filter(|cause| cause.is_given_up()).map(|cause| cause.jobs).sum();
-    let given_up = counted.and_then(Reading::value).copied().unwrap_or(of_causes);
-    let is_known = match counted {
-        Some(counted) => counted.exact_value().is_some(),
-        None => ui.app.backlog().and_then(|backlog| backlog.causes.value()).is_none_or(|found| !found.more),
-    };
+    let given_up = counted.and_then(Reading::value).copied().unwrap_or(0);
+    let is_known = counted.and_then(Reading::exact_value).is_some();
     if given_up > 0 && !is_known {
         // Not all jobs were read, so the two can't be told apart.
         let jobs = format_reading(ui, failed, |jobs| failed.quality().digits(*jobs));
@@ -182,7 +177,7 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn
     };
     let last = match cause.newest() {
         None => ui.piece("—", Role::Unknown),
-        Some(_) if is_growing(cause, now) && !cause.is_given_up() => ui.piece("still growing", Role::Warn),
+        Some(_) if is_growing(cause, now) && !cause.given_up => ui.piece("still growing", Role::Warn),
         Some(at) => ui.piece(ago((now - at).as_seconds_f64()), Role::Dim),
     };
     let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };

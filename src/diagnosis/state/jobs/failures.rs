@@ -104,9 +104,7 @@ pub(in crate::diagnosis) fn usual_error(facts: Facts<'_>, job_type: Option<&str>
     }
     let causes = facts.backlog?.causes.value()?.causes.iter();
     let own = causes.filter(|cause| {
-        !cause.cause.is_empty()
-            && !cause.is_given_up()
-            && job_type.is_none_or(|name| cause.job_type == name)
+        !cause.cause.is_empty() && !cause.given_up && job_type.is_none_or(|name| cause.job_type == name)
     });
     Some(own.max_by_key(|cause| cause.newest())?.cause.clone())
 }

@@ -67,7 +67,7 @@ pub(crate) fn sum_by_cause(shares: &[Share<'_>]) -> Causes {
     }
     let mut causes: Vec<Cause> = by_cause.values().filter_map(|shares| sum_up(shares)).collect();
     causes.sort_by_key(|cause| {
-        (cause.is_given_up(), Reverse((cause.jobs + cause.left_behind + cause.at_limit, cause.retrying)))
+        (cause.given_up, Reverse((cause.jobs + cause.left_behind + cause.at_limit, cause.retrying)))
     });
     let mut is_cut = false;
     let causes = Limited::new(causes, MAX_CAUSES).into_items(&mut is_cut);
@@ -108,7 +108,7 @@ fn sum_up(shares: &[&Share<'_>]) -> Option<Cause> {
         job_type: (*types.first()?).clone(),
         first: errors.iter().filter_map(|errors| errors.first).min(),
         last: newest.last,
-        given_up: Some(retrying.is_empty() && failed.iter().all(|group| group.class.is_given_up)),
+        given_up: retrying.is_empty() && failed.iter().all(|group| group.class.is_given_up),
         times: failure_times(shares),
         ..cause
     })

@@ -81,7 +81,7 @@ impl Listeners {
         if !self.by_name.is_empty() {
             return;
         }
-        // The sessions aren't followed behind a pooler, and older recordings lack them.
+        // The sessions aren't followed behind a pooler.
         for session in sample.sessions.value().into_iter().flatten() {
             let is_other = session.database.is_none() && !session.is_listener_of_pgwake();
             if is_other && session.marks.contains(&SessionMark::ProbableListener) {

@@ -1,7 +1,6 @@
 //! The state of the demo's guide: the checklist of a lesson or a fault.
 
 use super::checklist::Checklist;
-use crate::diagnosis::Level;
 use crate::model::{Event, Guide, Injection, InjectionStage, Intent, Now};
 use crate::tui::state::{App, Screen, notice};
 
@@ -18,16 +17,12 @@ pub(in crate::tui::state) fn note_evidence(app: &mut App, event: &Event, now: No
 
 /// Ticks off what has come true.
 pub(in crate::tui::state) fn follow_fault(app: &mut App, now: Now) {
-    let Some((guide, since)) = app.world.guide.as_ref().filter(|(guide, _)| !guide.is_over()) else {
+    let Some((_, since)) = app.world.guide.as_ref().filter(|(guide, _)| !guide.is_over()) else {
         return;
     };
-    let (lasted, has_checklist) = (now.mono.saturating_sub(*since), guide.injection.is_some());
-    if let Some(checklist) = app.checklist.as_mut().filter(|_| has_checklist) {
-        checklist.follow(&app.world, &app.setup, now, lasted);
+    if let Some(checklist) = &mut app.checklist {
+        checklist.follow(&app.world, &app.setup, now, now.mono.saturating_sub(*since));
         app.world.guide.iter_mut().for_each(|(guide, _)| guide.expected = checklist.expected());
-    } else {
-        let is_well = app.diagnosis(now).level == Level::Ok;
-        app.world.guide.iter_mut().for_each(|(guide, _)| guide.follow_fault(is_well, lasted.as_secs_f64()));
     }
 }
 
@@ -38,10 +33,6 @@ pub(in crate::tui::state) fn on_guide(app: &mut App, guide: Guide, now: Now) {
     }
     app.checklist = None;
     match &mut app.world.guide {
-        // in an old recording, an active fault was chosen again
-        Some((old, _)) if old.lesson.is_none() && old.title == guide.title && !old.is_over() => {
-            old.advice = guide.advice
-        }
         Some((old, _)) if old.is_running() && old.lesson == guide.lesson => *old = guide,
         old => {
             if guide.lesson.is_some() {

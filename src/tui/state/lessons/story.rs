@@ -23,7 +23,6 @@ impl Story<'_> {
         matches!(line.step, Step::Did(_) | Step::Committed { .. })
     }
 
-    /// Empty in an old recording.
     pub(in crate::tui) fn sql_of(&self, line: &Line) -> String {
         clean(&self.guide.script.sql_of(line.at, &line.step))
     }

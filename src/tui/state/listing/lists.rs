@@ -88,7 +88,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             let mut rows: Vec<_> = found.into_iter().flat_map(|c| &c.causes).enumerate().collect();
             rows.sort_by_cached_key(|(_, cause)| {
                 (
-                    cause.is_given_up(),
+                    cause.given_up,
                     Reverse(app.cause_mark(cause)),
                     queue.map(|q| q.seen_causes.place_of(cause)),
                 )

@@ -113,6 +113,6 @@ impl App {
         let Blamed { failing, failing_types, .. } = &self.marks.blamed;
         let fits = cause.types > 1 || failing_types.is_empty() || failing_types.contains(&cause.job_type);
         let is_growing = is_growing(cause, self.sample()?.taken_at);
-        if fits && !cause.is_given_up() && is_growing { *failing } else { None }
+        if fits && !cause.given_up && is_growing { *failing } else { None }
     }
 }

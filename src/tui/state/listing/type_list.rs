@@ -50,7 +50,7 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
     let others = [JobState::Done, JobState::Blocked, JobState::Cancelled];
     for (column, state) in COUNTED.into_iter().chain(others).enumerate() {
         let Some(looked) = backlog.jobs_in(state).value() else { continue };
-        for t in looked.types.iter().chain(&looked.beyond) {
+        for t in &looked.types {
             let i = *at.entry(t.key.as_str()).or_insert_with(|| {
                 lines.push(TypeLine {
                     key: t.key.clone(),

@@ -396,9 +396,9 @@ fn name_bytes(text: &str, prefix: &str) -> usize {
     if text.starts_with(prefix) { prefix.len() } else { 0 }
 }
 
-/// `can't release: not connected`. `action` is a verb phrase; `this` and `stopping` (in recordings) become "do that".
+/// `can't release: not connected`. `action` is a verb phrase. `this` becomes "do that".
 pub(in crate::tui::state) fn refusal_text(action: &str, why: &str) -> String {
-    let action = if matches!(action, "this" | "stopping") { "do that" } else { action };
+    let action = if action == "this" { "do that" } else { action };
     format!("can't {action}: {why}")
 }
 

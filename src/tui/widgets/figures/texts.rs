@@ -119,13 +119,7 @@ fn other_waiting(ui: Ui<'_>, sample: &Sample) -> Vec<String> {
 }
 
 pub(in crate::tui) fn paused_jobs(ui: Ui<'_>) -> u64 {
-    if let Some(jobs) = ui.app.sample().and_then(|sample| sample.counts.paused.as_ref()?.value()) {
-        return *jobs;
-    }
-    // An older recording has only the types.
-    let Some(ready) = ui.app.backlog().and_then(|backlog| backlog.ready.value()) else { return 0 };
-    let types = ready.types.iter().chain(&ready.beyond);
-    types.filter(|it| ui.app.pause_of(&it.job_type).is_some()).map(|it| it.jobs).sum()
+    ui.app.sample().and_then(|sample| sample.counts.paused.as_ref()?.value()).copied().unwrap_or(0)
 }
 
 fn oldest(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {

@@ -256,7 +256,7 @@ fn check_sample(sample: &Sample, truth: &Truth, is_exact: bool, when: &str) {
     }
     let causes = &sample.groups.causes;
     let Some(found) = causes.current().filter(|_| causes.at() == Some(sample.taken_at)) else { return };
-    for cause in found.causes.iter().filter(|cause| cause.given_up == Some(false)) {
+    for cause in found.causes.iter().filter(|cause| !cause.given_up) {
         let jobs = truth.by_cause.get(&cause.cause).copied().unwrap_or(0);
         assert_true(
             &format!("{when}: {}", cause.cause),

@@ -1,12 +1,10 @@
 //! Gives figures in older recordings the meaning that findings expect.
 
-use std::collections::HashMap;
+use serde::Deserialize;
 
-use super::Recording;
 use crate::model::constants::MANY_FAILED;
 use crate::model::{
-    Attempts, Backlog, Event, FailedJobs, JobShare, LastJobs, Link, Outcomes, Pace, Reading, Sample,
-    Server, Surge, UnreadQueue,
+    Attempts, FailedJobs, JobShare, LastJobs, Outcomes, Pace, Reading, Sample, Surge, Tally,
 };
 
 /// In older recordings, missed jobs are a problem only while a job has waited this many seconds.
@@ -14,61 +12,33 @@ const WAITS: f64 = 5.0;
 /// There, this many jobs that failed twice stand for a surge of failures.
 const REPEATED: u64 = 5;
 
-impl Recording {
-    /// Samples without `clients` count missed jobs against claim success for a minute after their cause has ended.
-    pub(super) fn upgrade(&mut self) {
-        let mut paces = HashMap::new();
-        for stamped in &mut self.events {
-            if let Event::Link(Link::Up(server)) = &mut stamped.event
-                && server.unread.is_empty()
-            {
-                add_unread(server);
-            }
-            if let Event::Backlog(backlog) = &mut stamped.event {
-                add_given_up(backlog);
-            }
-            let Event::Sample(sample) = &mut stamped.event else { continue };
-            if sample.clients.is_unread() {
-                forget_missed_jobs(sample);
-            }
-            if sample.activity.last_jobs.is_unread() {
-                add_last_jobs(sample);
-            }
-            weigh_surges(sample);
-            if sample.activity.pace.is_none() {
-                add_pace(sample, &mut paces);
-            }
-        }
-    }
+/// The time until a sample in which most attempts failed. Today, that's a surge.
+#[derive(Deserialize)]
+struct FailingSpell {
+    seconds: f64,
+    ends: Tally,
 }
 
-/// Such a recording shows a give-up only by the note in the error, which some libraries have behind an exception's name.
-fn add_given_up(backlog: &mut Backlog) {
-    const NOTES: [&str; 3] =
-        ["given up by ", "GivenUp: given up by ", "GoodJob::Job::DiscardJobError: given up by "];
-    for cause in backlog.causes.current_mut().into_iter().flat_map(|found| &mut found.causes) {
-        cause.given_up.get_or_insert(NOTES.iter().any(|note| cause.cause.starts_with(note)));
-    }
-    let causes = backlog.causes.value().into_iter().flat_map(|found| &found.causes);
-    let given_up: Vec<_> = causes.filter(|cause| cause.is_given_up() && cause.types == 1).collect();
-    for of in backlog.failed.current_mut().into_iter().flat_map(|found| &mut found.types) {
-        let jobs: u64 =
-            given_up.iter().filter(|cause| cause.job_type == of.job_type).map(|cause| cause.jobs).sum();
-        of.given_up = of.given_up.max(jobs.min(of.jobs));
-    }
+/// The three kinds that stood in `seen_ends`.
+#[derive(Default, Deserialize)]
+pub(super) struct Spells {
+    failing: Option<FailingSpell>,
+    one_type_failing: Option<FailingSpell>,
+    unfinished: Option<FailingSpell>,
 }
 
-/// Such a recording has only the names of the queues that lack a grant.
-fn add_unread(server: &mut Server) {
-    for name in &server.denied {
-        let reason = "this role may not read it".to_owned();
-        server.unread.push(UnreadQueue { name: name.clone(), reason, is_denied: true, table: None });
+pub(super) fn upgrade(sample: &mut Sample, spells: Spells) {
+    if sample.clients.is_unread() {
+        forget_missed_jobs(sample);
     }
+    if sample.activity.last_jobs.is_unread() {
+        add_last_jobs(sample);
+    }
+    weigh_surges(sample, spells.failing.or(spells.one_type_failing).or(spells.unfinished));
 }
 
 /// The leases and the rate of finished jobs are all that such a sample says about progress.
-fn add_pace(sample: &mut Sample, paces: &mut HashMap<String, Pace>) {
-    let pace = paces.entry(sample.queue.clone()).or_default();
+pub(super) fn add_pace(sample: &mut Sample, pace: &mut Pace) {
     match sample.flow.done.current() {
         Some(done) if *done > 0.0 => {
             pace.last_progress = Some(sample.taken_at);
@@ -108,10 +78,10 @@ fn add_last_jobs(sample: &mut Sample) {
 }
 
 /// Such a sample has the jobs that were seen to end beside its surges, and not in them.
-fn weigh_surges(sample: &mut Sample) {
+fn weigh_surges(sample: &mut Sample, spell: Option<FailingSpell>) {
     let activity = &mut sample.activity;
     let seen = activity.seen_ends.unwrap_or_default();
-    if let Some(spell) = seen.failing.or(seen.one_type_failing).or(seen.unfinished)
+    if let Some(spell) = spell
         && spell.ends.failed >= MANY_FAILED
     {
         let mut last = activity.last_jobs.current().cloned().unwrap_or_default();
@@ -153,6 +123,7 @@ fn failed_jobs(of: &Outcomes, attempts: &Attempts) -> FailedJobs {
     failed
 }
 
+/// Such a sample counts missed jobs against claim success for a minute after their cause has ended.
 fn forget_missed_jobs(sample: &mut Sample) {
     let vitals = &mut sample.vitals;
     let is_over = vitals.oldest_ready.current().is_some_and(|age| age.is_none_or(|age| age < WAITS));

@@ -1,0 +1,101 @@
+//! The jobs by type and by cause. Older recordings have them in a backlog every few seconds, and not in each sample.
+
+use std::collections::HashMap;
+
+use crate::model::{
+    Backlog, Causes, Event, FailureTimes, JobGroups, JobState, Reading, Sample, Stamped, TimeSpan,
+};
+
+/// Such a backlog shows a give-up only by its cause.
+pub(super) fn upgrade_backlog(backlog: &mut Backlog) {
+    let causes = backlog.causes.value().into_iter().flat_map(|found| &found.causes);
+    let given_up: Vec<_> = causes.filter(|cause| cause.given_up && cause.types == 1).collect();
+    for of in backlog.failed.value_mut().into_iter().flat_map(|found| &mut found.types) {
+        let jobs: u64 =
+            given_up.iter().filter(|cause| cause.job_type == of.job_type).map(|cause| cause.jobs).sum();
+        of.given_up = of.given_up.max(jobs.min(of.jobs));
+    }
+    add_times(&mut backlog.causes);
+}
+
+/// Gives each sample the groups of the newest backlog before the next sample, unless the recording has them in its samples.
+pub(super) fn copy_into_samples(events: &mut [Stamped]) {
+    if events.iter().any(|it| matches!(&it.event, Event::Sample(sample) if !sample.groups.is_unread())) {
+        return;
+    }
+    let mut newest: HashMap<String, JobGroups> = HashMap::new();
+    let mut last_samples: HashMap<String, &mut Sample> = HashMap::new();
+    for stamped in events {
+        let sample = match &mut stamped.event {
+            Event::Sample(sample) => sample.as_mut(),
+            Event::Backlog(backlog) => {
+                newest.insert(backlog.queue.clone(), groups_of(backlog));
+                let Some(sample) = last_samples.remove(&backlog.queue) else { continue };
+                sample
+            }
+            _ => continue,
+        };
+        if let Some(groups) = newest.get(&sample.queue) {
+            sample.groups = groups.clone();
+            add_retrying(sample);
+        }
+        last_samples.insert(sample.queue.clone(), sample);
+    }
+}
+
+/// Adds the counts that a sample has only in its groups.
+pub(super) fn upgrade_sample(sample: &mut Sample) {
+    add_times(&mut sample.groups.causes);
+    let Sample { counts, groups, pauses, .. } = sample;
+    if let (None, Some(found)) = (&counts.given_up, groups.causes.value()) {
+        let jobs: u64 = found.causes.iter().filter(|cause| cause.given_up).map(|cause| cause.jobs).sum();
+        counts.given_up = (jobs > 0).then(|| groups.causes.map(|_| jobs).bound_if(found.more));
+    }
+    if let (None, Some(ready), Some(pauses)) =
+        (&counts.paused, groups.by_type.get(&JobState::Ready), pauses.value())
+    {
+        let types = ready.value().into_iter().flat_map(|found| &found.types);
+        let paused = types.filter(|of| pauses.iter().any(|pause| pause.covers(&of.job_type)));
+        let jobs: u64 = paused.map(|of| of.jobs).sum();
+        let is_cut = ready.value().is_some_and(|found| found.more);
+        counts.paused = (jobs > 0).then(|| ready.map(|_| jobs).bound_if(is_cut));
+    }
+}
+
+fn groups_of(backlog: &Backlog) -> JobGroups {
+    let mut groups = JobGroups { causes: backlog.causes.clone(), ..JobGroups::default() };
+    for state in JobState::ALL {
+        if !backlog.jobs_in(state).is_unread() {
+            groups.by_type.insert(state, backlog.jobs_in(state).clone());
+        }
+    }
+    groups
+}
+
+/// Such a sample says how many jobs of a type are retried, but not in which state. Most wait for their back-off.
+fn add_retrying(sample: &mut Sample) {
+    for listed in sample.activity.attempts.current().into_iter().flat_map(|attempts| &attempts.types) {
+        let mut left = listed.outcomes.retrying;
+        for state in [JobState::Scheduled, JobState::Ready, JobState::Running] {
+            let Some(found) = sample.groups.by_type.get_mut(&state).and_then(Reading::value_mut) else {
+                continue;
+            };
+            if let Some(of) = found.types.iter_mut().find(|of| of.job_type == listed.job_type) {
+                of.retrying = left.min(of.jobs);
+                left -= of.retrying;
+            }
+        }
+    }
+}
+
+/// Such a cause has only the first and the last time, and one of its types.
+fn add_times(causes: &mut Reading<Causes>) {
+    for cause in causes.value_mut().into_iter().flat_map(|found| &mut found.causes) {
+        if cause.times.is_empty() && cause.jobs > 0 && !cause.given_up {
+            let span =
+                cause.first.zip(cause.last).map(|(first, last)| TimeSpan { first, last, jobs: cause.jobs });
+            let spans = Vec::from_iter(span);
+            cause.times.push(FailureTimes { job_type: cause.job_type.clone(), jobs: cause.jobs, spans });
+        }
+    }
+}
