@@ -45,6 +45,17 @@ pub mod sqlstate {
     pub(crate) const DUPLICATE_PREPARED_STATEMENT: &str = "42P05";
 }
 
+/// Refusals of a password that have no SQLSTATE of their own: PgBouncer's, Supavisor's, and those of the methods with which
+/// PostgreSQL passes the password on.
+const WRONG_PASSWORD: [&str; 6] = [
+    "password authentication failed",
+    "SASL authentication failed",
+    "Wrong password",
+    "LDAP authentication failed",
+    "PAM authentication failed",
+    "RADIUS authentication failed",
+];
+
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot connect to {address}: {loss}{hint}")]
@@ -92,8 +103,13 @@ impl Error {
 
     /// Whether the server wants a password, or another one.
     pub(crate) fn is_about_the_password(&self) -> bool {
-        matches!(self, Self::Connect { needs_password: true, .. })
-            || self.details().sqlstate.as_deref() == Some(sqlstate::INVALID_PASSWORD)
+        matches!(self, Self::Connect { needs_password: true, .. }) || self.is_wrong_password()
+    }
+
+    /// Whether the server or a pooler has refused the password of a login.
+    pub(crate) fn is_wrong_password(&self) -> bool {
+        self.sqlstate() == Some(sqlstate::INVALID_PASSWORD)
+            || matches!(self, Self::Connect { loss, .. } if WRONG_PASSWORD.iter().any(|words| loss.message.contains(words)))
     }
 
     /// Whether the server is there, but full or starting up.

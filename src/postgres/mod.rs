@@ -13,6 +13,7 @@ mod guard;
 mod index_paths;
 mod late_commit;
 mod listen;
+mod logins;
 mod long_transaction;
 mod outages;
 mod owner_check;
@@ -34,8 +35,6 @@ mod wakeup_counts;
 
 #[doc(hidden)]
 pub use backoff::Backoff;
-#[doc(hidden)]
-pub use connect::wants_password;
 pub(crate) use connection::{
     USUALLY_LINGERS, let_sessions_end, pause_for_lingering, wait_for_all_sessions,
 };
@@ -53,6 +52,9 @@ pub(crate) use late_commit::{Planned, Transaction};
 #[doc(hidden)]
 pub use listen::ListenState;
 pub use listen::{ListenConfig, Listener};
+#[doc(hidden)]
+pub use logins::wants_password;
+pub(crate) use logins::{Turn, forget_wrong_password};
 pub(crate) use outages::{Outage, Outages};
 #[doc(hidden)]
 pub use owner_check::Used;

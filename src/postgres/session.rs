@@ -13,12 +13,13 @@ use tokio::time::{sleep, timeout};
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row, Statement};
 
-use super::connect::{self, Started};
+use super::connect::Started;
 use super::connection::{Connection, LAST_CLOSED, connection_closed, pause_for_lingering};
 use super::conninfo::{Conninfo, TrustedOwners};
 use super::doubts::Doubts;
 use super::error::{Error, Fields, connect_hint, sqlstate};
 use super::index_paths::IndexPaths;
+use super::logins::Turn;
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
 use super::resting::Gathering;
@@ -71,8 +72,17 @@ pub struct Session {
 impl Session {
     pub async fn connect(conninfo: &Conninfo, purpose: Purpose) -> Result<Self, Error> {
         let conninfo = if purpose == Purpose::Listen { conninfo.for_listening() } else { conninfo };
+        Self::connect_in_turn(Turn::wait(conninfo).await?, conninfo, purpose).await
+    }
+
+    /// For a caller whose time limit mustn't include the wait for its turn.
+    pub(crate) async fn connect_in_turn(
+        turn: Turn,
+        conninfo: &Conninfo,
+        purpose: Purpose,
+    ) -> Result<Self, Error> {
         // Boxed, because this 17 kB future would otherwise be embedded in every caller's future.
-        let (Started { client, connection }, place) = Box::pin(log_in(conninfo, purpose)).await?;
+        let (Started { client, connection }, place) = Box::pin(log_in(turn, conninfo, purpose)).await?;
         let session = Self::new(Arc::new(client), Arc::new(connection), place, purpose);
         // Only LISTEN sessions collect wake-ups. Behind a pooler, other sessions may get some but never drain them.
         if purpose == Purpose::Listen {
@@ -311,16 +321,17 @@ impl Session {
 }
 
 /// Tries again while a connection that this process has just closed may hold the last slot.
-async fn log_in(conninfo: &Conninfo, purpose: Purpose) -> Result<(Started, String), Error> {
+async fn log_in(mut turn: Turn, conninfo: &Conninfo, purpose: Purpose) -> Result<(Started, String), Error> {
     let name = format!("{}/{}", conninfo.application_name, purpose.suffix());
     // These two choose the time of their next attempt themselves.
     let tries_again = !matches!(purpose, Purpose::Fleet | Purpose::Listen);
     let mut closed = None;
     loop {
-        match connect::open(conninfo, &name).await {
+        match turn.log_in(&name).await {
             Err(error) if tries_again && error.is_connection_limit() => {
                 closed = closed.or(*LAST_CLOSED.lock());
                 sleep(pause_for_lingering(closed).ok_or(error)?).await;
+                turn = Turn::wait(conninfo).await?;
             }
             done => return done,
         }

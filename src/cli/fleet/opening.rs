@@ -13,7 +13,7 @@ use crate::cli::watch::Waits;
 use crate::cli::{Connect, Failure, Options, print_err};
 use crate::diagnosis::Fleet;
 use crate::model::{Member, MemberKind, OutageKind, Place};
-use crate::postgres::Conninfo;
+use crate::postgres::{Conninfo, forget_wrong_password};
 use crate::sampler::EventBuffer;
 use crate::tui::state::{FleetPart, Setup};
 
@@ -56,6 +56,7 @@ impl Opener<'_> {
 
     /// Dropping the future gives up.
     pub(super) async fn reach(&self, attempt: Attempt) -> Reached {
+        forget_wrong_password(&attempt.conninfo);
         let mut opened = self.connect_to(&attempt).await;
         if opened.as_ref().is_err_and(|failure| failure.is_server_busy) {
             // The fleet itself may have the last connection.
@@ -128,6 +129,7 @@ impl Opener<'_> {
             print_err(format_args!("pgwake: {}", failure.line));
             attempt.is_typed = password::ask(&mut attempt.conninfo)?;
             if attempt.is_typed && attempt.member.kind == MemberKind::List {
+                forget_wrong_password(&attempt.conninfo);
                 self.wake(&attempt, true);
                 return Ok(None);
             }

@@ -95,16 +95,24 @@ impl Failure {
 /// failover each dead host may cost a whole `connect_timeout`. With `any`, hosts are always tried in list order.
 static LAST: Mutex<BTreeMap<Vec<String>, String>> = Mutex::new(BTreeMap::new());
 
-/// Connects to the first host that accepts, and also returns its `host:port`. The error lists each host's failure.
-pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
-    let conninfo = &match conninfo.with_current_service() {
-        Ok(current) => Box::new(current.with_current_credentials()),
+/// The settings for one connection, with what the service file and the password file say by now.
+pub(super) fn current_settings(conninfo: &Conninfo) -> Result<Conninfo, Error> {
+    match conninfo.with_current_service() {
+        Ok(current) => Ok(current.with_current_credentials()),
         Err(unusable) => {
             let loss = ErrorDetails { sqlstate: None, message: unusable.to_string() };
-            let address = conninfo.address();
-            return Err(Error::Connect { address, hint: String::new(), loss, needs_password: false });
+            Err(Error::Connect {
+                address: conninfo.address(),
+                hint: String::new(),
+                loss,
+                needs_password: false,
+            })
         }
-    };
+    }
+}
+
+/// Connects to the first host that accepts, and also returns its `host:port`. The error lists each host's failure.
+pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
     if conninfo.target != TargetSessionAttrs::PreferStandby {
         return try_hosts(conninfo, application_name).await.map_err(|all| connect_error(conninfo, all));
     }
@@ -143,17 +151,6 @@ async fn try_hosts(
         }
     }
     Err(failures)
-}
-
-/// Whether the connection fails only because the server wants a password. No statement is run.
-pub async fn wants_password(conninfo: &Conninfo) -> bool {
-    match open(conninfo, &format!("{}/command", conninfo.application_name)).await {
-        Ok((started, _)) => {
-            started.close().await;
-            false
-        }
-        Err(error) => matches!(error, Error::Connect { needs_password: true, .. }),
-    }
 }
 
 /// Tries every address of a host. Adds the reason of each failed attempt to `failures`.

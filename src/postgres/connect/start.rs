@@ -37,7 +37,7 @@ pub(in crate::postgres) struct Started {
 }
 
 impl Started {
-    pub(super) async fn close(self) {
+    pub(in crate::postgres) async fn close(self) {
         self.connection.close(self.client).await;
     }
 }

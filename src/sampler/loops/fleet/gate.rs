@@ -7,7 +7,6 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::crowding::Crowding;
-use super::logins::Logins;
 use super::reserve::Reserve;
 use crate::sampler::reads::ask_server::FiguresByServer;
 
@@ -46,7 +45,6 @@ pub(super) struct Gate {
     /// Whether each member may keep its session between two looks.
     pub has_room: bool,
     pub figures: FiguresByServer,
-    pub logins: Logins,
     pub crowding: Arc<Crowding>,
     /// `None` if the members are too few to take more connections than `sessions`.
     pub reserve: Option<Reserve>,
@@ -75,7 +73,6 @@ impl Gate {
             probe_timeout,
             has_room,
             figures: FiguresByServer::default(),
-            logins: Logins::default(),
             crowding,
             reserve: (!has_room).then(|| Reserve::new(sessions, interval)),
         }

@@ -3,15 +3,14 @@
 //! It runs the usual passes, and doesn't listen. Each database has a `Watch`, which `diagnosis::fleet` turns into rows. Opening a row
 //! starts an ordinary dashboard, with its own thread and sessions.
 //!
-//! A fleet doesn't lock the application out. Behind a pooler it leaves a `reserve` of connections, a refused password gets one of the
-//! `logins` a minute, and members take turns on a full server (`crowding`).
+//! A fleet doesn't lock the application out. Behind a pooler it leaves a `reserve` of connections, and members take turns on a
+//! full server (`crowding`).
 
 mod connections;
 mod crowding;
 mod databases;
 mod gate;
 mod lister;
-mod logins;
 mod outage;
 mod reserve;
 mod rounds;

@@ -2,21 +2,20 @@
 
 use std::time::Duration;
 
-use super::logins::{AFTER_REFUSAL, Refusal};
 use super::reserve::Shortage;
 use crate::model::{Outage, OutageKind};
-use crate::postgres::{Error, sqlstate};
+use crate::postgres::Error;
 use crate::queue::QueueError;
 use crate::text::clean;
 
 /// A silent database is tried after this many intervals, because each attempt holds a session for seconds.
 const SILENT_FACTOR: u32 = 2;
+/// The pause for a database that waits for a person to give a password, or to trust its owner.
+const UNTIL_ANSWERED: Duration = Duration::from_secs(60);
 
 /// Why a look has no result.
 pub(super) enum Missed {
     Failed(QueueError),
-    /// No login was tried, because the password was refused a moment ago.
-    Refused(Refusal),
     /// No login was tried, because connections are running out.
     Crowded(Shortage),
 }
@@ -36,11 +35,6 @@ impl From<Error> for Missed {
 pub(super) fn outage_of(missed: &Missed, interval: Duration) -> Outage {
     match missed {
         Missed::Failed(error) => outage_of_error(error, interval),
-        Missed::Refused(refusal) => {
-            let outage = outage_of_error(&refusal.error.clone().into(), interval);
-            let detail = format!("this password gets one login a minute, because of: {}", outage.detail);
-            Outage { detail, retry_in: Some(refusal.time_left()), ..outage }
-        }
         Missed::Crowded(Shortage(why)) => Outage {
             kind: OutageKind::Crowded,
             reason: "not read, to keep connections free".to_owned(),
@@ -59,7 +53,9 @@ fn outage_of_error(error: &QueueError, interval: Duration) -> Outage {
         other => (OutageKind::Database, other.to_string()),
     };
     let pause = match (kind, error) {
-        (OutageKind::Password | OutageKind::Trust, _) => AFTER_REFUSAL.max(interval),
+        // The attempt reaches the server only once a minute, or with a new password.
+        (_, QueueError::Pg(error)) if error.is_wrong_password() => interval,
+        (OutageKind::Password | OutageKind::Trust, _) => UNTIL_ANSWERED.max(interval),
         (_, QueueError::Pg(Error::Deadline(_))) => interval * SILENT_FACTOR,
         _ => interval,
     };
@@ -71,7 +67,7 @@ fn classify(error: &Error) -> (OutageKind, String) {
     let named = |kind, reason: &str| (kind, reason.to_owned());
     match (error, loss.sqlstate.as_deref()) {
         (Error::Connect { needs_password: true, .. }, _) => named(OutageKind::Password, "needs a password"),
-        (_, Some(sqlstate::INVALID_PASSWORD)) => named(OutageKind::Password, "wrong password"),
+        _ if error.is_wrong_password() => named(OutageKind::Password, "wrong password"),
         (Error::Untrusted(_), _) => named(OutageKind::Trust, "its owner isn't trusted"),
         (Error::Deadline(_), _) => named(OutageKind::Server, "no answer"),
         (Error::Connect { .. }, None) if loss.message.contains("onnection refused") => {

@@ -9,7 +9,7 @@ use super::crowding::Seat;
 use super::gate::{Deadlines, Gate, Standing};
 use super::outage::{Missed, outage_of};
 use crate::model::Outage;
-use crate::postgres::{Checked, Conninfo, Error, Purpose, Session};
+use crate::postgres::{Checked, Conninfo, Error, Purpose, Session, Turn};
 use crate::queue::QueueError;
 
 /// A database that's full by its own limit makes the others wait for it only once in this time.
@@ -38,8 +38,6 @@ pub(super) struct Rounds<'a> {
     checked: Option<Checked>,
     /// When the next look is due. `None` before the first.
     due: Option<Instant>,
-    /// When a person last asked for an attempt.
-    asked_at: Option<Instant>,
 }
 
 impl<'a> Rounds<'a> {
@@ -55,7 +53,6 @@ impl<'a> Rounds<'a> {
             full_at: None,
             checked: None,
             due: None,
-            asked_at: None,
         }
     }
 
@@ -186,13 +183,13 @@ impl<'a> Rounds<'a> {
         allowed: Deadlines,
     ) -> Result<(Session, Duration), Missed> {
         let gate = self.gate;
-        let turn = gate.logins.wait_for_turn(conninfo, self.asked_at).await.map_err(Missed::Refused)?;
+        let turn = Turn::wait(conninfo).await?;
         let admission = match &gate.reserve {
             Some(reserve) => Some(reserve.admit(conninfo).map_err(Missed::Crowded)?),
             None => None,
         };
         let began = Instant::now();
-        let login = timeout(allowed.login, self.connect(conninfo)).await;
+        let login = timeout(allowed.login, self.connect(turn, conninfo)).await;
         let login = login.unwrap_or(Err(Error::Deadline(allowed.login)));
         let took = began.elapsed();
         match (admission, &login) {
@@ -200,14 +197,13 @@ impl<'a> Rounds<'a> {
             (Some(admission), Err(Error::Deadline(_))) => admission.timed_out(),
             _ => {}
         }
-        turn.end(login.as_ref().err()).await;
         let session = login?;
         gate.note_login(took);
         Ok((session, took))
     }
 
-    async fn connect(&mut self, conninfo: &Conninfo) -> Result<Session, Error> {
-        let mut session = Session::connect(conninfo, Purpose::Fleet).await?;
+    async fn connect(&mut self, turn: Turn, conninfo: &Conninfo) -> Result<Session, Error> {
+        let mut session = Session::connect_in_turn(turn, conninfo, Purpose::Fleet).await?;
         self.checked.take().into_iter().for_each(|checked| session.remember(checked));
         if self.gate.has_room && !self.is_alone() {
             session.plan_once().await?;
@@ -261,8 +257,6 @@ impl<'a> Rounds<'a> {
                 std::future::pending::<()>().await;
             }
         };
-        if self.idle(timeout(outage.retry_in.unwrap_or(self.interval), asked)).await.is_ok() {
-            self.asked_at = Some(Instant::now());
-        }
+        let _ = self.idle(timeout(outage.retry_in.unwrap_or(self.interval), asked)).await;
     }
 }

@@ -34,7 +34,11 @@ async fn an_exporter_says_why_it_cant_log_in_and_takes_a_new_password() {
         )
         .await
         .unwrap();
-    exporter.wait_for_line("password authentication failed").await;
+    exporter.wait_for_line("(this password gets one login a minute)").await;
+    // Without a limit, each session would try five times meanwhile.
+    tokio::time::sleep(std::time::Duration::from_secs(6)).await;
+    let log = std::fs::read_to_string(server.folder().join("log")).unwrap();
+    assert!((1..=4).contains(&log.matches("password authentication failed").count()), "{log}");
     save("second", 0o644);
     exporter.wait_for_line("other users can read it").await;
     save("second", 0o600);

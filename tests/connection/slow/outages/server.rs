@@ -94,14 +94,20 @@ async fn all_connection_slots_are_taken() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_password_is_changed() {
-    let stage = Stage::new(&[], async |server, db| tcp_conninfo(server, &db.name)).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let save = |password: &str| std::fs::write(&file, format!("*:*:*:postgres:{password}\n")).unwrap();
+    save(&PASSWORD);
+    let (given, in_file) =
+        (format!("password={}", *PASSWORD), format!("passfile={}", file.path().display()));
+    let stage =
+        Stage::new(&[], async |server, db| tcp_conninfo(server, &db.name).replace(&given, &in_file)).await;
+    let mut passwords = ["second", "third"].into_iter();
     let change = async |s: &mut Stage| {
-        run(&s.admin().await, "alter role postgres password 'another'").await;
+        run(&s.admin().await, &format!("alter role postgres password '{}'", passwords.next().unwrap()))
+            .await;
         s.terminate().await;
     };
-    let back = async move |s: &mut Stage| {
-        run(&s.admin().await, &format!("alter role postgres password '{}'", *PASSWORD)).await
-    };
+    let back = async |_: &mut Stage| save("second");
     let refused = |text: &str| lost(text) && head(text).contains("28P01");
     stage.survives(an("password changed", refused), change, back).await;
 }
