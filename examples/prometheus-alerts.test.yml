@@ -240,6 +240,74 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{named_queue="mail", alert="stopped"}', value: 1 }
+  - name: pages outlast twelve minutes in which a restarted exporter can't tell
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1 1 stale _ 1x15"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0 0 stale _ 0x15"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale _x11 1 1 0"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="payments", alert="stopped", level="critical"}
+        values: "1 1 stale _ 1x15"
+      - series: pgwake_alert_firing{queue="river", alert="no-worker", level="critical"}
+        values: "1 1 stale _x11 1x5"
+      - series: pgwake_named_queue_alert_firing{queue="river", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale _ 1x15"
+    promql_expr_test:
+      - expr: count by (queue, named_queue) (count_over_time(ALERTS{alertname="PgwakeCritical"}[14m30s]) == 15)
+        eval_time: 14m
+        exp_samples:
+          - { labels: '{queue="oban", named_queue="mail"}', value: 1 }
+          - { labels: '{queue="oban", named_queue="payments"}', value: 1 }
+          - { labels: '{queue="river"}', value: 1 }
+      - expr: count(count_over_time(ALERTS{alertname="PgwakeCritical"}[15m]))
+        eval_time: 15m
+        exp_samples:
+          - { labels: "{}", value: 3 }
+      - expr: count by (named_queue) (ALERTS{alertname="PgwakeCritical", queue="oban"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{named_queue="payments"}', value: 1 }
+  - name: a page without news ends after 15 minutes, and that of an emptied named queue when its table is well
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{queue="removed", alert="stopped", level="critical"}
+        values: "1 1 stale"
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1 1 stale 0x20"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale"
+    promql_expr_test:
+      - expr: count by (queue) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{queue="removed"}', value: 1 }
+      - expr: ALERTS{alertname="PgwakeCritical"}
+        eval_time: 17m
+        exp_samples: []
+  - name: a restart ends no other alert either, and a database that's dropped begins none
+    interval: 1m
+    input_series:
+      - series: pgwake_up{instance="fleet", target="away"}
+        values: "0x19 stale 0x5"
+      - series: pgwake_up{instance="fleet", target="dropped"}
+        values: "1x9 0 stale"
+      - series: pgwake_notification_queue_full_in_seconds{instance="fleet"}
+        values: "1800x19 stale 1800x5"
+      - series: pgwake_unread_slots{instance="fleet"}
+        values: "1x19 stale 1x5"
+      - series: pgwake_health_unknown{instance="fleet", queue="oban"}
+        values: "1x19 stale 1x5"
+    promql_expr_test:
+      - expr: count by (alertname, target) (ALERTS{alertstate="firing"})
+        eval_time: 21m
+        exp_samples:
+          - { labels: '{alertname="PgwakeDown", target="away"}', value: 1 }
+          - { labels: '{alertname="PgwakeNotificationQueueFull"}', value: 1 }
+          - { labels: '{alertname="PgwakeSlotUnread"}', value: 1 }
+          - { labels: '{alertname="PgwakeBlind"}', value: 1 }
   - name: an exporter that is gone
     interval: 1m
     input_series:
@@ -307,7 +375,7 @@ tests:
               runbook: pgwake runbook numbers-stale
       - eval_time: 8m
         alertname: PgwakeCritical
-        exp_alerts: []
+        exp_alerts: *no_worker
       - eval_time: 10m
         alertname: PgwakeCritical
         exp_alerts: []

@@ -9,11 +9,13 @@ groups:
     interval: 15s
     rules:
       - alert: PgwakeDown
-        # The database is away, or one exporter is gone, or all are.
+        # The database is away, or one exporter is gone, or all are. An open page outlasts the restart of a fleet's exporter.
         expr: >-
           pgwake_up == 0
           or up{job="pgwake"} == 0
           or (up == 0 and on (job, instance) last_over_time(pgwake_up[7d]))
+          or (last_over_time(pgwake_up[15m]) == 0
+          and ignoring (alertname, alertstate, severity) ALERTS{alertname="PgwakeDown", alertstate="firing"})
           or on () absent(pgwake_up)
         for: 2m
         labels:
@@ -22,31 +24,37 @@ groups:
           summary: pgwake gets no new numbers, so the state of the queue is unknown.
           description: The exporter{{ with $labels.instance }} on {{ . }}{{ end }} isn't running, or the database doesn't answer it.
           runbook: pgwake runbook numbers-stale
-      # While the database is away, firing alerts disappear from the metrics. Keep them for five minutes, until
-      # PgwakeDown fires. An alert that pgwake reports as over ends at once.
+      # A missing series is no news: the database is away, or the exporter has just started and can't tell yet. So a firing
+      # alert is remembered for 15 minutes. An alert that pgwake reports as over ends at once.
+      - record: pgwake:named_queue_alert:firing
+        # A named queue without rows has no series. It's well if its whole table is.
+        expr: >-
+          pgwake_named_queue_alert_firing == 1
+          or (last_over_time(pgwake_named_queue_alert_firing[15m]) == 1
+          unless ignoring (named_queue) last_over_time(pgwake_alert_firing[15m]) == 0)
       - record: pgwake:table_harm:firing
         # In a table with named queues, this is only what none of them covers, such as overdue jobs.
         expr: >-
-          last_over_time(pgwake_named_queue_alert_firing{named_queue=""}[5m]) == 1
-          or (last_over_time(pgwake_alert_firing{alert=~"stopped|very-late|broken"}[5m]) == 1
-          unless last_over_time(pgwake_named_queue_alert_firing{named_queue=""}[5m])
-          unless ignoring (named_queue) last_over_time(pgwake_named_queue_alert_firing[5m]) == 1)
+          pgwake:named_queue_alert:firing{named_queue=""}
+          or (last_over_time(pgwake_alert_firing{alert=~"stopped|very-late|broken"}[15m]) == 1
+          unless last_over_time(pgwake_named_queue_alert_firing{named_queue=""}[15m])
+          unless ignoring (named_queue) pgwake:named_queue_alert:firing)
       - record: pgwake:named_queue_harm:firing
         # Without a worker, or behind a lock, all queues stop for one reason. No page of a named queue begins then, nor in the two
         # minutes in which they recover. Those that are open stay.
         expr: >-
-          (last_over_time(pgwake_named_queue_alert_firing{named_queue!=""}[5m]) == 1
-          unless ignoring (alert, named_queue) max_over_time(pgwake_alert_firing{alert=~"no-worker|table-locked"}[2m]) == 1)
-          or (last_over_time(pgwake_named_queue_alert_firing{named_queue!=""}[5m]) == 1
+          (pgwake:named_queue_alert:firing{named_queue!=""}
+          unless ignoring (alert, named_queue) max_over_time(pgwake_alert_firing{alert=~"no-worker|table-locked"}[2m]) == 1
+          unless ignoring (alert, named_queue) last_over_time(pgwake_alert_firing{alert=~"no-worker|table-locked"}[15m]) == 1)
+          or (pgwake:named_queue_alert:firing{named_queue!=""}
           and ignoring (alert, alertname, alertstate, severity) ALERTS{alertname="PgwakeCritical"})
       - record: pgwake:critical:firing
         # The table's page stays open for the named queues that are held back.
         expr: >-
-          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[5m]) == 1
+          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[15m]) == 1
           or pgwake:table_harm:firing
           or pgwake:named_queue_harm:firing
-          or max without (named_queue) (last_over_time(pgwake_named_queue_alert_firing[5m]) == 1
-          unless pgwake:named_queue_harm:firing)
+          or max without (named_queue) (pgwake:named_queue_alert:firing unless pgwake:named_queue_harm:firing)
       - alert: PgwakeCritical
         # A table pages once, and so does each named queue. The page has the name of its first critical alert, and lasts until
         # none is left.
@@ -65,21 +73,23 @@ groups:
             {{ $labels.alert }}
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeWarning
-        expr: last_over_time(pgwake_alert_firing{level="warning"}[5m]) == 1
+        expr: last_over_time(pgwake_alert_firing{level="warning"}[15m]) == 1
         labels:
           severity: warning
         annotations:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeCannotJudge
-        expr: last_over_time(pgwake_alert_firing{level="unknown"}[5m]) == 1
+        expr: last_over_time(pgwake_alert_firing{level="unknown"}[15m]) == 1
         labels:
           severity: warning
         annotations:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
           runbook: pgwake runbook {{ $labels.alert }}
+      # The other rules bridge a restart with the last value of a few minutes. That's less than their `for`, so a value that
+      # was seen only once raises no alert.
       - alert: PgwakeBlind
-        expr: pgwake_health_unknown == 1 unless pgwake_queue_unread
+        expr: last_over_time(pgwake_health_unknown[5m]) == 1 unless last_over_time(pgwake_queue_unread[5m])
         for: 15m
         labels:
           severity: warning
@@ -88,7 +98,7 @@ groups:
           description: Run `pgwake check`. It says why, and names the index if one is missing.
           runbook: pgwake runbook oldest-ready
       - alert: PgwakeQueueUnread
-        expr: pgwake_queue_unread > 0 or pgwake_queues_unlisted > 0
+        expr: last_over_time(pgwake_queue_unread[5m]) > 0 or last_over_time(pgwake_queues_unlisted[5m]) > 0
         for: 15m
         labels:
           severity: warning
@@ -97,7 +107,10 @@ groups:
           description: Run `pgwake check`. It names the remedy. Or choose the queues with --queue.
           runbook: docs/many-queues.md
       - alert: PgwakeNotListening
-        expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1 unless on (instance) pgwake_server_info{role="standby"}
+        expr: >-
+          last_over_time(pgwake_listener_up[2m]) == 0
+          and on (instance) max_over_time(pgwake_up[2m]) == 1
+          unless on (instance) last_over_time(pgwake_server_info{role="standby"}[2m])
         for: 5m
         labels:
           severity: warning
@@ -110,7 +123,9 @@ groups:
     rules:
       - alert: PgwakeBacklogGrows
         # The age of the oldest job goes on growing when the count of jobs has reached its limit.
-        expr: deriv(pgwake_oldest_ready_job_age_seconds[30m]) > 0.1 and on (instance, target, queue) pgwake_jobs{state="ready"} > 1000
+        expr: >-
+          deriv(pgwake_oldest_ready_job_age_seconds[30m]) > 0.1
+          and on (instance, target, queue) last_over_time(pgwake_jobs{state="ready"}[5m]) > 1000
         for: 30m
         labels:
           severity: warning
@@ -118,7 +133,7 @@ groups:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: workers can't keep up; the oldest job waits longer and longer"
           runbook: pgwake runbook oldest-ready
       - alert: PgwakeNotificationQueueFull
-        expr: pgwake_notification_queue_full_in_seconds < 3600
+        expr: last_over_time(pgwake_notification_queue_full_in_seconds[2m]) < 3600
         for: 5m
         labels:
           severity: critical
@@ -126,7 +141,7 @@ groups:
           summary: The notification queue will be full in {{ $value | humanizeDuration }}. Then producers can't commit.
           runbook: pgwake runbook notify-queue-fills
       - alert: PgwakeSnapshotHeld
-        expr: pgwake_oldest_snapshot_transactions > 1e6
+        expr: last_over_time(pgwake_oldest_snapshot_transactions[5m]) > 1e6
         for: 15m
         labels:
           severity: warning
@@ -135,7 +150,7 @@ groups:
           description: "`pgwake status` and the Sessions screen name it."
           runbook: pgwake runbook old-snapshot
       - alert: PgwakePreparedTransaction
-        expr: pgwake_prepared_transactions > 0
+        expr: last_over_time(pgwake_prepared_transactions[5m]) > 0
         for: 15m
         labels:
           severity: warning
@@ -144,7 +159,7 @@ groups:
           description: "`pgwake status` and the Sessions screen name it."
           runbook: pgwake runbook old-snapshot
       - alert: PgwakeSlotUnread
-        expr: pgwake_unread_slots > 0
+        expr: last_over_time(pgwake_unread_slots[5m]) > 0
         for: 15m
         labels:
           severity: warning
@@ -153,7 +168,7 @@ groups:
           description: "`pgwake status` and the Sessions screen name it."
           runbook: pgwake runbook old-snapshot
       - alert: PgwakeRowsLeftOver
-        expr: pgwake_inconsistent_rows > 0
+        expr: last_over_time(pgwake_inconsistent_rows[5m]) > 0
         for: 15m
         labels:
           severity: warning

@@ -9,6 +9,7 @@ pub use super::alert_state::{Phase, State};
 use super::known_onsets::Onsets;
 use super::named_alerts::NamedAlerts;
 use super::open_questions::OpenQuestions;
+use super::seen_well::{SeenWell, Stepped};
 use super::verdicts::Verdicts;
 use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
@@ -32,6 +33,8 @@ pub struct QueueAlerts {
     questions: OpenQuestions,
     #[serde(skip)]
     pub(crate) of_named_queues: NamedAlerts,
+    #[serde(skip)]
+    seen_well: SeenWell,
 }
 
 /// An alert that fired or ended.
@@ -97,6 +100,14 @@ impl QueueAlerts {
             if state.phase == Phase::Ok {
                 self.onsets.forget(alert);
             }
+            let stepped = Stepped {
+                alert,
+                phase: state.phase,
+                named_alerts: &self.of_named_queues,
+                no_longer_applies: no_longer_applies(alert, judged, facts),
+                dt,
+            };
+            self.seen_well.follow(stepped, facts, verdicts);
         }
         changes
     }
@@ -118,6 +129,26 @@ impl QueueAlerts {
 
     pub(in crate::diagnosis) fn phase_of(&self, finding: &Finding) -> Phase {
         self.all().find(|(alert, _)| *alert == finding).map_or(Phase::Ok, |(_, state)| state.phase)
+    }
+
+    /// Whether an alert fires, for a monitoring system. `None` unless that's known, because a "no" ends a page.
+    pub(crate) fn fires(&self, alert: &Finding, judged: &Judged) -> Option<bool> {
+        self.answer(alert, self.phase_of(alert), &judged.verdict, self.seen_well.is_known(alert))
+    }
+
+    /// Whether a harm's alert fires for one named queue. `None` unless that's known.
+    pub(crate) fn fires_in(&self, named_queue: &str, alert: &Finding, judged: &Judged) -> Option<bool> {
+        let verdict = judged.verdict_in(named_queue);
+        let is_known = self.seen_well.is_known_in(named_queue, alert, verdict);
+        self.answer(alert, self.of_named_queues.phase(named_queue, alert), verdict, is_known)
+    }
+
+    fn answer(&self, alert: &Finding, phase: Phase, verdict: &Verdict, is_known: bool) -> Option<bool> {
+        match phase {
+            Phase::Firing { .. } => Some(true),
+            Phase::Ok if verdict.why_unjudged().is_some() => self.seen_well.is_moot(alert).then_some(false),
+            Phase::Ok | Phase::Pending { .. } => is_known.then_some(false),
+        }
     }
 
     /// Whether another named queue than this one is harmed, or was lately.
@@ -288,6 +319,33 @@ mod tests {
         assert!(outlasts("oldest-ready", &late, &later));
         later.counts.ready = Reading::exact(0, late.taken_at);
         assert!(!outlasts("oldest-ready", &late, &later));
+    }
+
+    #[test]
+    fn an_alert_whose_finding_stops_to_apply_is_reported_as_over_but_a_failed_read_is_no_news() {
+        let mut late = calm("jobs");
+        late.ways.lacks_due_times = true;
+        late.activity.pace = None;
+        late.counts.ready = Reading::exact(30, late.taken_at);
+        late.vitals.oldest_ready = Reading::at_least(Some(90.0), late.taken_at);
+        let mut empty = late.clone();
+        empty.counts.ready = Reading::exact(0, late.taken_at);
+        empty.vitals.oldest_ready = Reading::unknown(Trouble::NotApplicable("no due time".to_owned()));
+        let mut unread = empty.clone();
+        unread.counts.ready = Reading::unknown(Trouble::TimedOut);
+        let (_, alert) = find("oldest-ready").unwrap();
+        let mut watch = Watch::new(Thresholds::default(), 30.0);
+        let mut at = DateTime::UNIX_EPOCH;
+        for (mut sample, expected) in [(late, Some(true)), (empty, Some(false)), (unread, None)] {
+            for _ in 0..20 {
+                at += TimeDelta::seconds(1);
+                sample.taken_at = at;
+                watch.observe(&sample, None);
+            }
+            let assessment = watch.assessment(&sample);
+            let alerts = &watch.queue("jobs").unwrap().alerts;
+            assert_eq!(alerts.fires(alert, assessment.verdicts.of(alert)), expected);
+        }
     }
 
     fn failures() -> [Trouble; 3] {

@@ -24,6 +24,7 @@ pub(super) mod problem_log;
 pub(super) mod ranking;
 #[cfg(test)]
 mod reason_tests;
+mod seen_well;
 pub(super) mod untroubled;
 pub(super) mod verdicts;
 

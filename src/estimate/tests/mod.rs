@@ -10,6 +10,7 @@ mod named_pages;
 mod outages;
 mod pairs;
 mod reads;
+mod restarts;
 mod shared_table;
 mod steadiness;
 mod story;

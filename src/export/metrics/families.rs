@@ -197,11 +197,11 @@ const OTHERS: &[Family] = &[
     metric("pgwake_dead_rows", QUEUE, "Dead rows, estimated by the server's statistics.").of_backlog(|b| b.table.current()?.dead.map(|n| n as f64)),
     metric("pgwake_inconsistent_rows", QUEUE, "Rows that no worker will ever claim: they have no due time, or a lease that never ends. Counting stops at a limit.").of_backlog(|b| b.inconsistent.current().map(|rows| (rows.without_due + rows.for_ever) as f64)),
     metric("pgwake_inconsistent_rows_capped", QUEUE, "1 if pgwake_inconsistent_rows stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(b.inconsistent.current()?.more)),
-    metric("pgwake_alert_firing", &["queue", "alert", "level"], "1 while the alert fires, otherwise 0. Alerts of the whole server have an empty queue. Missing if pgwake can't judge it. For help, run pgwake runbook ALERT."),
+    metric("pgwake_alert_firing", &["queue", "alert", "level"], "1 while the alert fires, otherwise 0. Alerts of the whole server have an empty queue. Missing if pgwake can't judge it, and after a start until it has fired or was seen to be well. For help, run pgwake runbook ALERT."),
     metric("pgwake_alert_pending", &["queue", "alert", "level"], "1 while the alert's condition is true, but not yet for long enough to fire, otherwise 0."),
     metric("pgwake_named_queue_alert_firing", &["queue", "named_queue", "alert", "level"], "1 while stopped, very-late or broken fires \
         for this named queue, otherwise 0. The series with an empty named_queue is for the rest of the table, such as overdue jobs. \
-        Missing if the table is one queue. At most 200 named queues are exported, the harmed ones first."),
+        Missing if the table is one queue, and after a start until it has fired or was seen to be well. At most 200 named queues are exported, the harmed ones first."),
     metric("pgwake_named_queue_ready_jobs", &["queue", "named_queue"], "Ready jobs of this named queue. In a very large backlog, it's an estimate or a lower bound."),
     metric("pgwake_named_queue_oldest_ready_job_age_seconds", &["queue", "named_queue"], "How long the oldest ready job of this named queue has been due. 0 if none is ready."),
 ];

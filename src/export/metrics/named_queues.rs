@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use crate::diagnosis::{FINDINGS, Finding, Phase, QueueAlerts, Verdicts};
+use crate::diagnosis::{FINDINGS, Finding, QueueAlerts, Verdicts};
 use crate::model::{JobState, Sample};
 
 const MOST: usize = 200;
@@ -55,16 +55,20 @@ pub(super) fn series<'a>(
         });
     }
     for alert in harms() {
-        let phase_of = |name: &str| alerts.of_named_queues.phase(name, alert);
+        let fires_in = |name: &str| alerts.fires_in(name, alert, verdicts.of(alert));
+        for &name in exported.iter().filter(|name| !name.is_empty()) {
+            all.extend(fires_in(name).map(|fires| Series::of_alert(sample, name, alert, fires)));
+        }
         // The series without a name also pages for the queues that have none of their own.
-        let is_left_out_firing = left_out.iter().any(|name| phase_of(name).is_firing());
-        for name in std::iter::once("").chain(exported.iter().copied().filter(|name| !name.is_empty())) {
-            let is_firing = phase_of(name).is_firing() || name.is_empty() && is_left_out_firing;
-            let is_judged = verdicts.of(alert).verdict_in(name).why_unjudged().is_none();
-            if is_judged || is_firing || phase_of(name) != Phase::Ok {
-                all.push(Series::of_alert(sample, name, alert, is_firing));
+        let mut of_rest = fires_in("");
+        for &name in left_out {
+            match fires_in(name) {
+                Some(true) => of_rest = Some(true),
+                None if of_rest == Some(false) => of_rest = None,
+                _ => {}
             }
         }
+        all.extend(of_rest.map(|fires| Series::of_alert(sample, "", alert, fires)));
     }
     all
 }

@@ -251,27 +251,23 @@ fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
             Some(at.timestamp() as f64),
         );
     }
-    if let Some(queue) = watch.queue(&s.queue) {
-        for series in named_queues::series(s, &queue.alerts, &assessment.verdicts) {
-            page.put(series.name, &series.labels, series.value);
-        }
+    let Some(alerts) = watch.queue(&s.queue).map(|queue| &queue.alerts) else { return };
+    for series in named_queues::series(s, alerts, &assessment.verdicts) {
+        page.put(series.name, &series.labels, series.value);
     }
     for (alert, state) in watch.alerts(&s.queue) {
         let is_of_server = is_server_wide(alert);
         if is_of_server && !is_first {
             continue;
         }
-        let phase = state.phase;
-        if phase == Phase::Ok && assessment.verdicts.of(alert).verdict.why_unjudged().is_some() {
-            continue;
-        }
+        let fires = alerts.fires(alert, assessment.verdicts.of(alert));
+        let is_pending = matches!(state.phase, Phase::Pending { .. });
         let queue = if is_of_server { "" } else { s.queue.as_str() };
         let labels = [queue, alert.name, alert.level.word()];
-        let is_pending = matches!(phase, Phase::Pending { .. });
-        for (name, is_on) in
-            [("pgwake_alert_firing", phase.is_firing()), ("pgwake_alert_pending", is_pending)]
-        {
-            page.put_of(is_of_all_databases(alert), name, &labels, Some(f64::from(is_on)));
+        let of_all = is_of_all_databases(alert);
+        page.put_of(of_all, "pgwake_alert_firing", &labels, fires.map(f64::from));
+        if fires.is_some() || is_pending {
+            page.put_of(of_all, "pgwake_alert_pending", &labels, Some(f64::from(is_pending)));
         }
     }
 }
