@@ -1,21 +1,26 @@
 //! `pgwake enqueue`: adds one job, or many from standard input with one wake-up per batch.
 
-use std::io::{BufRead, IsTerminal, Read};
+use std::io::{IsTerminal, Read};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clap::Args;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, sleep_until};
 
+use super::signals::QuitSignals;
 use super::{Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err};
 use crate::postgres::{Error, Purpose, Session, sqlstate};
 use crate::queue::{self, NewJob, Queue};
-use crate::text::{decoded, parse_long_time};
+use crate::text::{decoded, parse_long_time, quote_shell};
 
 #[derive(Debug, Args)]
 pub struct EnqueueArgs {
     /// Type of the job, or topic of the message.
     #[arg(value_name = "TYPE")]
     pub job_type: String,
-    /// Payload as JSON. "-" reads one payload per line from standard input.
+    /// Payload as JSON. "-" adds a job for each line of standard input, as the lines come.
     #[arg(value_name = "PAYLOAD", default_value = "{}")]
     pub payload: String,
     /// Key of the message, only for the outbox.
@@ -33,7 +38,11 @@ pub struct EnqueueArgs {
 const BATCH: usize = 1000;
 /// A batch is committed early once its payloads reach this size, so that it doesn't take too long on a slow link.
 const BATCH_BYTES: usize = 1 << 20;
-const MAX_PAYLOAD_MIB: u64 = 128;
+/// A line waits for others to fill its batch for at most this long.
+const LONGEST_WAIT: Duration = Duration::from_millis(250);
+/// One read of this size empties a pipe.
+const PIPE_BYTES: usize = 64 << 10;
+const MAX_PAYLOAD_MIB: usize = 128;
 
 pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
     let options = Options::load_writable(connect, None)?;
@@ -49,7 +58,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
         check_json(&args.payload).map_err(|e| Failure::usage(format!("PAYLOAD: {e}")))?;
     }
     let session = Session::connect(&conninfo, Purpose::Command).await?;
-    let queue = choose_queue(open_queues_to_change(&conninfo, &session, &profiles).await?)?;
+    let queue = choose_queue(connect, open_queues_to_change(&conninfo, &session, &profiles).await?)?;
     let name = queue.name();
     if args.key.is_some() && !queue.has_key() {
         return Err(Failure::usage(format!(
@@ -69,7 +78,7 @@ pub(super) async fn run(connect: &Connect, args: EnqueueArgs) -> Outcome {
         run_at,
     };
     if from_stdin {
-        return enqueue_lines(&queue, &session, job).await;
+        return Lines::new(&queue, &session, job).add_all().await;
     }
     let added = add(&queue, &session, &[job(args.payload.clone())]).await;
     let ids = added.map_err(|e| Failure::failed(format!("queue {name}: {e}; {}", e.outcome("added"))))?;
@@ -91,72 +100,198 @@ async fn add(queue: &Queue, session: &Session, jobs: &[NewJob]) -> Result<Vec<St
     }
 }
 
-/// Chooses the first queue that doesn't belong to another library. Fails if there is none.
-fn choose_queue(mut queues: Vec<Queue>) -> Result<Queue, Failure> {
-    queues.sort_by_key(|queue| queue.profile().library.is_some());
-    let queue = queues.remove(0);
-    match queue.profile().library_name() {
-        Some(library) => Err(Failure::failed(format!(
+/// Nothing asks before a job is added, so an application's table has to be named.
+fn choose_queue(connect: &Connect, mut queues: Vec<Queue>) -> Result<Queue, Failure> {
+    if let Some(library) = queues[0].profile().library_name()
+        && queues.iter().all(|queue| queue.profile().library_name().is_some())
+    {
+        return Err(Failure::failed(format!(
             "can't add jobs to queue {}: use the client of {library} for that",
-            queue.name()
+            queues[0].name()
+        )));
+    }
+    queues.retain(|queue| queue.profile().library_name().is_none());
+    let is_own = |queue: &Queue| queue.profile().schema == "pgwake";
+    if let Some(at) = queues.iter().position(|queue| is_own(queue) && queue.profile().table == "jobs") {
+        return Ok(queues.swap_remove(at));
+    }
+    match queues.as_slice() {
+        [only] if is_own(only) || connect.queue.is_some() || !only.profile().optional => Ok(only.clone()),
+        all => Err(Failure::usage(format!(
+            "enqueue: name the queue that gets the job, as in --queue {}",
+            quote_shell(all[0].name())
         ))),
-        None => Ok(queue),
     }
 }
 
-async fn enqueue_lines(queue: &Queue, session: &Session, job: impl Fn(String) -> NewJob) -> Outcome {
-    let mut lines = decoded(std::io::stdin());
-    let (mut batch, mut added, mut number) = (Vec::with_capacity(BATCH), 0, 0_u64);
-    let (mut first_of_batch, mut bytes) = (1_u64, 0);
-    loop {
-        let line = next_line(&mut lines).map_err(|e| {
-            let number = number + 1;
-            Failure::failed(format!("standard input, line {number}: {e}; {added} jobs were added"))
+/// Adds the lines of standard input in batches.
+struct Lines<'a, F> {
+    queue: &'a Queue,
+    session: &'a Session,
+    job: F,
+    /// The start of a line whose end hasn't come yet.
+    unfinished: Vec<u8>,
+    read: u64,
+    /// The lines whose jobs were added.
+    saved: u64,
+    added: usize,
+    batch: Vec<NewJob>,
+    batch_bytes: usize,
+    /// When the batch is added, even if it isn't full.
+    deadline: Instant,
+}
+
+impl<'a, F: Fn(String) -> NewJob> Lines<'a, F> {
+    fn new(queue: &'a Queue, session: &'a Session, job: F) -> Self {
+        let (unfinished, batch, deadline) = (Vec::new(), Vec::new(), Instant::now());
+        Self {
+            queue,
+            session,
+            job,
+            unfinished,
+            read: 0,
+            saved: 0,
+            added: 0,
+            batch,
+            batch_bytes: 0,
+            deadline,
+        }
+    }
+
+    async fn add_all(mut self) -> Outcome {
+        let mut signals = QuitSignals::new()?;
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let mut chunks = read_input(is_stopped.clone());
+        let mut exit_code = None;
+        loop {
+            let chunk = tokio::select! {
+                biased;
+                code = signals.next_exit_code(), if exit_code.is_none() => {
+                    exit_code = Some(code);
+                    is_stopped.store(true, Ordering::Relaxed);
+                    continue;
+                }
+                () = sleep_until(self.deadline), if !self.batch.is_empty() => {
+                    self.add_batch().await?;
+                    continue;
+                }
+                chunk = chunks.recv() => chunk,
+                () = sleep(LONGEST_WAIT), if exit_code.is_some() => None,
+            };
+            match chunk {
+                Some(Ok(bytes)) => self.take(&bytes).await?,
+                Some(Err(e)) => return self.reject_line(&e.to_string()).await,
+                None => break,
+            }
+        }
+        // After a signal, the rest of the last line may be missing.
+        if exit_code.is_none() && !self.unfinished.is_empty() {
+            self.end_line().await?;
+        }
+        self.add_batch().await?;
+        print(&format!("{} jobs added\n", self.added))?;
+        let Some(code) = exit_code else { return Ok(()) };
+        let why =
+            format!("stopped by a signal; nothing after line {} of standard input was added", self.read);
+        Err(Failure { code, ..Failure::usage(why) })
+    }
+
+    async fn take(&mut self, bytes: &[u8]) -> Outcome {
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.unfinished.extend_from_slice(part);
+            if self.unfinished.len() > MAX_PAYLOAD_MIB << 20 {
+                return self
+                    .reject_line(&format!("a payload may have at most {MAX_PAYLOAD_MIB} MiB"))
+                    .await;
+            }
+            if part.ends_with(b"\n") {
+                self.end_line().await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn end_line(&mut self) -> Outcome {
+        let payload = match parse_line(&std::mem::take(&mut self.unfinished)) {
+            Ok(payload) => payload,
+            Err(why) => return self.reject_line(&why).await,
+        };
+        self.read += 1;
+        let Some(payload) = payload else { return Ok(()) };
+        if self.batch.is_empty() {
+            self.deadline = Instant::now() + LONGEST_WAIT;
+        }
+        self.batch_bytes += payload.len();
+        self.batch.push((self.job)(payload));
+        if self.batch.len() == BATCH || self.batch_bytes >= BATCH_BYTES {
+            self.add_batch().await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the earlier lines first, so that the result doesn't depend on when the input paused.
+    async fn reject_line(&mut self, why: &str) -> Outcome {
+        self.add_batch().await?;
+        Err(Failure::failed(format!(
+            "standard input, line {}: {why}; {} jobs from earlier lines were added",
+            self.read + 1,
+            self.added
+        )))
+    }
+
+    async fn add_batch(&mut self) -> Outcome {
+        if self.batch.is_empty() {
+            return Ok(());
+        }
+        let ids = add(self.queue, self.session, &self.batch).await.map_err(|e| {
+            Failure::failed(format!(
+                "queue {}, lines {} to {} of standard input: {e}; {}; {} jobs from earlier lines were added",
+                self.queue.name(),
+                self.saved + 1,
+                self.read,
+                e.outcome("added"),
+                self.added
+            ))
         })?;
-        let end = line.is_none();
-        number += u64::from(!end);
-        if let Some(line) = line.filter(|line| !line.trim().is_empty()) {
-            check_json(&line).map_err(|e| {
-                Failure::failed(format!(
-                    "standard input, line {number}: {e}; {added} jobs from earlier lines were added"
-                ))
-            })?;
-            bytes += line.len();
-            batch.push(job(line));
-        }
-        if batch.len() == BATCH || bytes >= BATCH_BYTES || (end && !batch.is_empty()) {
-            let ids = add(queue, session, &batch).await.map_err(|e| {
-                Failure::failed(format!(
-                    "queue {}, lines {first_of_batch} to {number} of standard input: {e}; {}; {added} jobs from earlier \
-                     lines were added",
-                    queue.name(),
-                    e.outcome("added")
-                ))
-            })?;
-            added += ids.len();
-            batch.clear();
-            bytes = 0;
-            first_of_batch = number + 1;
-        }
-        if end {
-            return print(&format!("{added} jobs added\n"));
-        }
+        self.added += ids.len();
+        self.saved = self.read;
+        self.batch.clear();
+        self.batch_bytes = 0;
+        Ok(())
     }
 }
 
-fn next_line(input: &mut impl BufRead) -> Result<Option<String>, String> {
-    let mut bytes = Vec::new();
-    let mut bounded = input.take((MAX_PAYLOAD_MIB << 20) + 1);
-    match bounded.read_until(b'\n', &mut bytes).map_err(|e| e.to_string())? as u64 {
-        0 => Ok(None),
-        read if read > MAX_PAYLOAD_MIB << 20 => {
-            Err(format!("a payload may have at most {MAX_PAYLOAD_MIB} MiB"))
+/// Reads standard input on a thread. After a stop it empties the pipe once more, because a producer takes those lines
+/// for delivered.
+fn read_input(is_stopped: Arc<AtomicBool>) -> mpsc::Receiver<std::io::Result<Vec<u8>>> {
+    let (sender, chunks) = mpsc::channel(1);
+    std::thread::spawn(move || {
+        let mut input = decoded(std::io::stdin());
+        let mut buffer = vec![0; PIPE_BYTES];
+        loop {
+            let is_last = is_stopped.load(Ordering::Relaxed);
+            let chunk = match input.read(&mut buffer) {
+                Ok(0) => break,
+                Err(e) if e.kind() == std::io::ErrorKind::Interrupted => continue,
+                read => read.map(|bytes| buffer[..bytes].to_vec()),
+            };
+            if sender.blocking_send(chunk).is_err() || is_last {
+                break;
+            }
         }
-        _ => match str::from_utf8(&bytes) {
-            Ok(line) => Ok(Some(line.trim_end_matches(['\r', '\n']).to_owned())),
-            Err(_) => Err("this isn't UTF-8; save it as UTF-8".to_owned()),
-        },
+    });
+    chunks
+}
+
+/// `None` for an empty line.
+fn parse_line(bytes: &[u8]) -> Result<Option<String>, String> {
+    let line = str::from_utf8(bytes).map_err(|_| "this isn't UTF-8; save it as UTF-8")?;
+    if line.trim().is_empty() {
+        return Ok(None);
     }
+    let payload = line.trim_end_matches(['\r', '\n']);
+    check_json(payload)?;
+    Ok(Some(payload.to_owned()))
 }
 
 fn check_json(text: &str) -> Result<(), String> {

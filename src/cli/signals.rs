@@ -51,18 +51,24 @@ impl QuitSignals {
             () = wait_for(&mut self.int) => "SIGINT",
         }
     }
+
+    /// Waits for a signal, and returns the exit code that a shell would report for it.
+    pub(super) async fn next_exit_code(&mut self) -> u8 {
+        tokio::select! {
+            () = wait_for(&mut self.hup) => 129,
+            () = wait_for(&mut self.int) => 130,
+            _ = self.term.recv() => 143,
+        }
+    }
 }
 
 /// Runs a command that has no end of its own. A signal ends it in order, with the exit code that a shell would report.
 pub(super) async fn until_quit(command: impl Future<Output = Outcome>) -> Outcome {
     let mut signals = QuitSignals::new()?;
-    let code = tokio::select! {
-        outcome = command => return outcome,
-        () = wait_for(&mut signals.hup) => 129,
-        () = wait_for(&mut signals.int) => 130,
-        _ = signals.term.recv() => 143,
-    };
-    Err(Failure::already_reported(code))
+    tokio::select! {
+        outcome = command => outcome,
+        code = signals.next_exit_code() => Err(Failure::already_reported(code)),
+    }
 }
 
 pub(super) struct Signals {
