@@ -18,6 +18,7 @@ use super::reclaims::Reclaims;
 use super::releases::{Release, Releases};
 use super::resumes::Resumes;
 use super::retries::Retries;
+use super::returns::Returns;
 use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
@@ -50,6 +51,7 @@ pub(crate) struct Estimator {
     releases: Releases,
     resumes: Resumes,
     retries: Retries,
+    returns: Returns,
     runs: RunWatch,
     reclaims: Reclaims,
     row_locks: RowLockWatch,
@@ -87,7 +89,8 @@ impl Estimator {
         self.have_rows_begun_to_leave
     }
 
-    pub(crate) fn add_release(&mut self, release: Release) {
+    pub(crate) fn add_release(&mut self, release: Release, ids: &[String]) {
+        self.returns.add_release(ids, release.ended);
         self.runs.add_release(release.ended);
         self.retries.add_release();
         self.releases.add(release);
@@ -223,9 +226,11 @@ impl Estimator {
         self.retries.follow(sample);
         if let Some(first_jobs) = &mut read.first_jobs {
             self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
+            self.counters.do_retried_jobs_wait |= self.returns.redate(first_jobs, sample);
             self.runs.add_waiting(&first_jobs.jobs, sample.taken_at);
         }
         let pace = self.pace.update(sample, &read, self.counters, &self.ends, limits);
+        self.returns.follow(sample, pace.last_work());
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }

@@ -42,6 +42,7 @@ mod relapse;
 mod releases;
 mod resumes;
 mod retries;
+mod returns;
 mod row_locks;
 mod runs;
 mod session_watch;

@@ -105,10 +105,16 @@ impl<'a> LayoutSql<'a> {
 
     pub(in crate::queue) fn releasing(self) -> Update<'a> {
         let mut update = Update::at(self, Transition::Release);
+        // In an outbox, the message that has waited longest is sent first.
+        let is_outbox = self.layout.attempts_count == Some(AttemptsCount::Failures);
+        let is_own = self.shape.schema == "pgwake";
+        // This goes first, because the due time may also be the end of the lease.
+        if !is_outbox && !is_own {
+            update.make_due_in_place();
+        }
         update.clear(&LEASE);
         update.write_word(JobState::Ready);
-        // In an outbox, the message that has waited longest is sent first.
-        if self.layout.attempts_count != Some(AttemptsCount::Failures) {
+        if !is_outbox && is_own {
             update.make_due();
         }
         if let (Some(expiries), Some(until)) = (self.number(Role::Expiries), self.column(Role::LockedUntil))

@@ -164,6 +164,21 @@ impl<'a> Update<'a> {
         }
     }
 
+    /// Makes a job due, and keeps its place in line if it's due already.
+    pub(super) fn make_due_in_place(&mut self) {
+        for column in self.table.due_columns() {
+            let (Some(now), Some(written)) =
+                (self.table.now_in(column), self.table.time_to_write(column, "now()"))
+            else {
+                continue;
+            };
+            let due = column.sql();
+            // Where new jobs get a due time by default, the application may never claim one that has none.
+            let or_unset = if column.default.is_some() { " is not false" } else { "" };
+            self.set(column, format!("case when ({due} > {now}){or_unset} then {written} else {due} end"));
+        }
+    }
+
     /// The subquery is evaluated once, instead of for each row.
     pub(super) fn set_lease_end(&mut self, column: &'a Column) {
         let end = self.table.time_ahead(column, &LEASE_S.to_string());

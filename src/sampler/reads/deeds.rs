@@ -51,7 +51,8 @@ impl DeedWatch {
             match &own.deed {
                 Deed::Released => {
                     let jobs = look_up(session, &own.job_ids).await?.into_iter().collect();
-                    estimator.add_release(Release { began: ended - (own.ended - own.began), ended, jobs });
+                    let release = Release { began: ended - (own.ended - own.began), ended, jobs };
+                    estimator.add_release(release, &own.job_ids);
                 }
                 Deed::Resumed(name) => estimator.add_resume(name, ended.min(start.on_server)),
             }

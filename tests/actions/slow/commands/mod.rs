@@ -2,6 +2,7 @@
 
 mod back_off;
 mod cancelled;
+mod due_time;
 mod job_sets;
 mod library_pauses;
 mod pauses;
