@@ -11,7 +11,7 @@ use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{
     Clock, Doubt, JOB_ID, Kind, Layout, LayoutSql, Library, Profile, Role, Shape, UnknownTimes, identity,
 };
-use crate::text::clean;
+use crate::text::{clean, columns_of_row};
 
 /// What opening a queue has found out, beyond the profile.
 #[derive(Clone, Debug, Default)]
@@ -48,7 +48,11 @@ pub(super) async fn complete(
             && layout.assumed.words.0.is_empty()
     };
     let needs_shape = match (&profile.library, &profile.layout) {
-        (Some(library), _) => library.job.by_id.is_empty() || library.has_zone(),
+        (Some(library), _) => {
+            library.job.by_id.is_empty()
+                || library.has_zone()
+                || columns_of_row(&library.job.id) == ["ctid"]
+        }
         (None, Some(layout)) => !profile.is_plain() || !profile.has_lease() || !is_simple(layout),
         (None, None) => false,
     };
@@ -224,6 +228,9 @@ fn complete_sql(library: &mut Library, shape: Option<&Shape>) {
     }
     match (shape, &mut library.job) {
         (Some(shape), job) if job.id.is_empty() => (job.id, job.by_id) = identity(shape, &shape.key),
+        (Some(shape), job) if columns_of_row(&job.id) == ["ctid"] => {
+            (job.id, job.by_id) = identity(shape, &[])
+        }
         (_, job) if job.by_id.is_empty() => job.by_id = format!("({})::text = {JOB_ID}", job.id),
         _ => {}
     }

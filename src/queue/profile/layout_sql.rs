@@ -521,11 +521,19 @@ impl<'a> LayoutSql<'a> {
     }
 }
 
+/// The id of a row without a key. Its address may pass to a new row after a vacuum, and to a row of the same transaction after
+/// a rewrite. So the id also has a hash of that transaction and of the table's file.
+const ADDRESS: &str =
+    "(t.ctid::text || '/' || to_hex(hashtext(concat(t.xmin, ' ', pg_relation_filenode(t.tableoid)))))";
+
 /// A job's id and the condition that finds the job by it. Without a key, the row's place has to do.
 pub(in crate::queue) fn identity(shape: &Shape, key: &[String]) -> (String, String) {
     let columns: Vec<&Column> = key.iter().filter_map(|name| shape.column(name)).collect();
     let (id, first) = match columns.as_slice() {
-        [] => return ("(t.ctid)::text".to_owned(), format!("t.ctid = {JOB_ID}::tid")),
+        [] => {
+            let by_id = format!("t.ctid = split_part({JOB_ID}, '/', 1)::tid and {ADDRESS} = {JOB_ID}");
+            return (ADDRESS.to_owned(), by_id);
+        }
         [one] => return (one.sql(), format!("{} = {JOB_ID}::{}", one.sql(), one.type_name)),
         [first, ..] => (columns.iter().map(|column| column.sql()).collect::<Vec<_>>(), first),
     };

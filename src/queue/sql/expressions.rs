@@ -93,9 +93,9 @@ impl<'a> LibraryBuilder<'a> {
         format!("({})::text", self.l.job.id)
     }
 
-    /// The select list of a subquery that stands for the table. Without a key, a job's id is a system column.
+    /// The select list of a subquery that stands for the table. Without a key, a job's id is made of system columns.
     pub(in crate::queue) fn row_columns(&self) -> &'static str {
-        if self.description.id.needs_ctid { "t.*, t.ctid" } else { "t.*" }
+        if self.description.id.needs_ctid { "t.*, t.ctid, t.xmin, t.tableoid" } else { "t.*" }
     }
 
     pub(in crate::queue) fn token(&self) -> String {

@@ -41,7 +41,10 @@ pub async fn store(seed: u64) -> Table {
         options.extend(["-U".to_owned(), role.clone()]);
     }
     let id = match design.key {
-        Key::None => "ctid::text".to_owned(),
+        Key::None => {
+            "ctid::text || '/' || to_hex(hashtext(concat(xmin, ' ', pg_relation_filenode(tableoid))))"
+                .to_owned()
+        }
         _ => format!("concat_ws('/', {})", design.key_list()),
     };
     Table {

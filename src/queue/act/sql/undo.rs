@@ -5,7 +5,7 @@ use super::change::OF_ACTIONS;
 use crate::model::{JobAction, JobState};
 use crate::queue::act::saved::{SavedColumn, UndoPlan};
 use crate::queue::profile::{ActionCase, ActionSql, RowSource, UndoSql};
-use crate::queue::sql::LibraryBuilder;
+use crate::queue::sql::{IdForm, LibraryBuilder};
 use crate::queue::statement::parameters::SAVED_JOBS;
 use crate::queue::statement::{Statement, fill};
 use crate::text::{quote_ident, quote_literal};
@@ -181,8 +181,13 @@ impl LibraryBuilder<'_> {
             return "t.ctid = (pgwake_job #>> '{left,place}')::tid and t.tableoid = (pgwake_job #>> '{left,table}')::oid"
                 .to_owned();
         }
+        let id = self.as_written("pgwake_job ->> 'id'");
+        if self.description.id.form == IdForm::Address {
+            // A file of format 1 has no other way to the row, and its ids are bare addresses.
+            return format!("t.ctid = split_part({id}, '/', 1)::tid");
+        }
         if plan.key.is_empty() {
-            return self.by_id_in(&self.given_up_source(), self.as_written("pgwake_job ->> 'id'"));
+            return self.by_id_in(&self.given_up_source(), id);
         }
         let mut conditions = Vec::new();
         for (at, column) in plan.key.iter().enumerate() {

@@ -11,7 +11,7 @@ pub(in crate::queue) struct JobId {
     pub is_column: bool,
     /// Whether it's a column of whole numbers.
     pub is_whole: bool,
-    /// Whether it needs the system column `ctid`, which `t.*` doesn't select.
+    /// Whether it needs system columns such as `ctid`, which `t.*` doesn't select.
     pub needs_ctid: bool,
     casts: Vec<Cast>,
 }
@@ -63,7 +63,7 @@ impl JobId {
     /// `is_plain` says that the profile names the id's column.
     pub(super) fn of(job: &JobSql, is_plain: bool, integers: &[String]) -> Self {
         let sql = job.id.as_str();
-        let form = if columns_of_row(sql) == ["ctid"] {
+        let form = if columns_of_row(sql).starts_with(&["ctid"]) {
             Form::Address
         } else if !sql.contains(['(', '>']) || sql.starts_with("concat_ws('/', ") {
             Form::Key
