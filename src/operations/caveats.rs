@@ -146,8 +146,8 @@ pub(super) async fn revived(
             failed.push(id);
         }
     }
-    let stopped = match queue.count_given_up(session, &failed).await {
-        Ok(given_up) => cancelled + given_up,
+    let stopped = match queue.given_up_ids(session, &failed).await {
+        Ok(given_up) => cancelled + given_up.len() as u64,
         Err(e) if e.is_session_lost() => return Err(e),
         Err(e) => {
             return Ok(Some(format!(

@@ -5,26 +5,40 @@ use std::time::Duration;
 use chrono::{DateTime, SecondsFormat, TimeDelta, Utc};
 
 use crate::model::{JobAction, JobMatch, Moment, Preview, Which};
-use crate::text::{clean, quote_shell, time_text};
+use crate::text::{clean, quote_shell, shell_command, time_text};
 
-/// The command, without the options that choose the queue. `last_added` keeps it from taking newer jobs later.
+/// `last_added` keeps the command from taking newer jobs later. `options` choose the queue.
 pub(super) fn of(
     action: JobAction,
     which: &Which,
     preview: &Preview,
     last_added: Option<DateTime<Utc>>,
+    options: &str,
 ) -> String {
-    let mut words = Vec::new();
+    let live = if preview.takes_live_jobs { " --live" } else { "" };
+    let options = format!("{live}{options}");
     match which {
-        Which::Job(id) => words.push(id.clone()),
-        Which::All(only) if has_options_for(only) => words = filter_words(action, only, last_added),
-        _ => words.extend(preview.jobs.iter().map(|job| job.id.clone())),
+        Which::Job(id) => with_ids(action, std::slice::from_ref(id), &options),
+        Which::All(only) if has_options_for(only) => {
+            let mut words = filter_words(action, only, last_added);
+            // With a condition alone, --live would also take the leases that are within their limit.
+            if preview.takes_live_jobs && which.goes_by_expiry() && words != ["--expired"] {
+                words.push("--expired".to_owned());
+            }
+            let words: Vec<String> = words.iter().map(|word| quote_shell(&clean(word))).collect();
+            format!("pgwake job {} {}{options}", action.command(), words.join(" "))
+        }
+        _ => with_ids(action, &Vec::from_iter(preview.jobs.iter().map(|job| job.id.clone())), &options),
     }
-    if preview.takes_live_jobs {
-        words.push("--live".to_owned());
+}
+
+pub(super) fn with_ids(action: JobAction, ids: &[String], options: &str) -> String {
+    let mut ids = Vec::from_iter(ids.iter().map(String::as_str));
+    // Alone, this id would stand for standard input.
+    if ids == ["-"] {
+        ids.push("-");
     }
-    let words: Vec<String> = words.iter().map(|word| quote_shell(&clean(word))).collect();
-    format!("pgwake job {} {}", action.command(), words.join(" "))
+    shell_command(&format!("pgwake job {}", action.command()), &ids, options)
 }
 
 fn has_options_for(only: &JobMatch) -> bool {

@@ -45,7 +45,6 @@ impl Operator {
         let now = queue::server_now(session).await?;
         let which = with_fixed_times(queue, asked, now)?;
         let scene = one_job::Scene { session, queue, action, doubt: &doubt, now };
-        let goes_by_expiry = matches!(&which, Which::All(only) if !only.live);
         let mut last_added = None;
         match &which {
             Which::Job(id) => one_job::preview(scene, &mut preview, id).await?,
@@ -57,11 +56,6 @@ impl Operator {
                 last_added = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
             }
         }
-        if queue.has_no_key() && !matches!(which, Which::All(_)) {
-            preview.warnings.push(
-                "Without a key, an id is a row's address. If that row has changed, the id may name another job.".to_owned(),
-            );
-        }
         if let Some(why) = &doubt.why {
             match &mut preview.refusal {
                 Some(refusal) => *refusal += &format!("; {why}"),
@@ -72,7 +66,12 @@ impl Operator {
             return Ok(preview);
         }
         if is_release {
-            release::add_warnings(scene, &mut preview, !goes_by_expiry).await?;
+            release::add_warnings(scene, &mut preview, &which).await?;
+        }
+        if preview.is_careful() && queue.has_no_key() {
+            let why = "can't retry carefully: in a table without a key, pgwake can't see how a retried job ends; \
+                       retry a few jobs by their ids, and then the rest by their type";
+            return Err(Error::NotApplicable(why.to_owned()).into());
         }
         if action == JobAction::Retry && !matches!(which, Which::All(_)) {
             let warning = caveats::revived(session, queue, &preview).await?;
@@ -98,7 +97,7 @@ impl Operator {
                 preview.ask_to_type();
             }
         }
-        preview.command = command::of(action, &which, &preview, last_added) + &options;
+        preview.command = command::of(action, &which, &preview, last_added, &options);
         Ok(preview)
     }
 
@@ -114,12 +113,18 @@ impl Operator {
         let (stopper, sink) = (self.stopper(), self.sink.clone());
         let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let mut saving = None;
-        if action == JobAction::GiveUp && saves_any(self.open_queue(name).await?.1, preview) {
-            saving = self.begin_saving(name, preview).await?;
+        if action == JobAction::GiveUp {
+            let queue = self.open_queue(name).await?.1;
+            if queue.has_undo() && saves_any(queue, preview) {
+                saving = self.begin_saving(name, preview).await?;
+            } else {
+                self.save_empty_give_up(name).await?;
+            }
         }
         let (session, queue) = self.open_queue(name).await?;
         let (many, is_audited) = (matches!(which, Which::All(_)), queue.audits(action));
-        let change = Change { action, many, live: preview.takes_live_jobs, wake: true, audit: &audit };
+        let live = preview.takes_live_jobs && !which.goes_by_expiry();
+        let change = Change { action, many, live, wake: true, audit: &audit };
         if preview.is_careful() {
             let retried =
                 careful_retry::retry(session, queue, change, &preview.jobs, &stopper, &*sink).await;

@@ -7,7 +7,8 @@ use super::batches::{NAMED, Tally};
 use super::examples::add_types;
 use super::one_job::{DECLINED, Scene, add_live, case_of, changed_text, describe};
 use crate::model::{
-    ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, ListedJob, Preview, ShownJob, Sink,
+    ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Preview, ShownJob,
+    Sink,
 };
 use crate::postgres::Error;
 use crate::queue::profile::ActionCase;
@@ -15,10 +16,16 @@ use crate::queue::{Fate, Queue};
 use crate::search::TimeRange;
 use crate::text::{clean, counted};
 
+const STOPPED: &str = "given up or cancelled, so a retry needs --cancelled";
+
 pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobMatch) -> Result<(), Error> {
     let Scene { session, queue, action, .. } = scene;
     let ids = only.ids.as_deref().unwrap_or_default();
     let mut named = queue.named_jobs(session, ids).await?;
+    let spares_stopped = action == JobAction::Retry && !only.cancelled;
+    // This comes after the versions, so that a job which is given up in between doesn't change, either.
+    let given_up = if spares_stopped { queue.given_up_ids(session, ids).await? } else { HashSet::new() };
+    let mut spared = 0;
     let mut seen = HashSet::new();
     let mut types = HashMap::new();
     for (at, id) in ids.iter().enumerate() {
@@ -35,9 +42,14 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
         if !was_added_in_time(scene, only, &job.facts) || !seen.insert(job.shown.version.clone()) {
             continue;
         }
+        let is_stopped = job.facts.row.state == Some(JobState::Cancelled) || given_up.contains(&at);
         let row = match refusal(scene, only, &job.facts) {
             Some(why) if at < NAMED => Err(scene.with_job_in_the_way(why, id, &job.facts).await),
             Some(why) => Err(why),
+            None if spares_stopped && is_stopped => {
+                spared += 1;
+                Err(format!("left alone: {STOPPED}"))
+            }
             None => {
                 preview.takes_live_jobs |= scene.live_warning(&job.facts).is_some();
                 preview.jobs.push(job.shown.clone());
@@ -50,6 +62,9 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
         };
         let (target, worker) = (describe(&job.facts), scene.worker(&job.facts));
         preview.listed.push(ListedJob { id: id.clone(), target, worker, row });
+    }
+    if spared > 0 {
+        preview.left_out = Some(format!("{} left alone: {STOPPED}", counted(spared, "job")));
     }
     // One statement changes the jobs of one case. Blocked jobs go first, as they do with a filter.
     preview.jobs.sort_by_key(|job| Reverse(ActionCase::of(action, job.state) as usize));

@@ -6,7 +6,7 @@ use super::{Operator, operator_name};
 use crate::model::{JobState, Operation, Pause, Preview};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::{Queue, QueueError};
-use crate::text::{age, ago, clean, counted, quote_shell};
+use crate::text::{age, ago, clean, counted, shell_command};
 
 /// Cap on the count of ready jobs in the preview for resuming.
 const MOST_COUNTED: i64 = 100_000;
@@ -128,7 +128,7 @@ impl Operator {
 }
 
 fn command(on: bool, name: &str) -> String {
-    format!("pgwake job {} {}", if on { "pause" } else { "resume" }, quote_shell(name))
+    shell_command(if on { "pgwake job pause" } else { "pgwake job resume" }, &[name], "")
 }
 
 /// The library's queue that has jobs of this type, unless `name` is itself a queue's.

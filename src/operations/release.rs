@@ -2,22 +2,21 @@
 
 use super::ids::exact_ids;
 use super::one_job::Scene;
-use crate::model::{HeldLease, JobFacts, Preview, Release};
+use crate::model::{HeldLease, JobFacts, Preview, Release, Which};
 use crate::postgres::Error;
 use crate::text::{count, counted};
 
 /// Up to this many expired leases are looked up, so that a dashboard can tell whether their workers are dead.
 const LOOKED_UP: usize = 1_000;
 
-/// `may_be_live` says whether the jobs were chosen regardless of their leases' ends.
 pub(super) async fn add_warnings(
     scene: Scene<'_>,
     preview: &mut Preview,
-    may_be_live: bool,
+    which: &Which,
 ) -> Result<(), Error> {
-    let profile = scene.queue.profile();
+    let may_be_live = !which.goes_by_expiry() || scene.doubt.assumed_end.is_some();
     let mut ids = Vec::new();
-    if may_be_live || preview.jobs.len() <= LOOKED_UP {
+    if !which.goes_by_expiry() || preview.jobs.len() <= LOOKED_UP {
         ids = exact_ids(preview);
     }
     let found = scene.queue.named_jobs(scene.session, &ids).await?.found;
@@ -36,8 +35,10 @@ pub(super) async fn add_warnings(
     }
     preview.takes_live_jobs = leases.iter().any(|lease| lease.may_be_live.is_some());
     let late_result = super::caveats::late_result(scene.queue);
-    preview.release =
-        Some(Release { leases, late_result, assumption: profile.lease_assumption(), warnings: 0 });
+    let has_passed_end = leases.iter().any(|lease| lease.expires.is_none_or(|at| at <= scene.now));
+    let assumed_end = scene.doubt.assumed_end.clone().filter(|_| has_passed_end);
+    let assumption = scene.queue.profile().lease_assumption();
+    preview.release = Some(Release { leases, late_result, assumption, assumed_end, warnings: 0 });
     word_warnings(preview);
     preview.warnings.extend(super::idle_queue::warning(scene).await?);
     Ok(())
@@ -70,11 +71,18 @@ fn word_warnings(preview: &mut Preview) {
             warnings.push(format!("The job may run twice, if {worker} is still running it."));
         }
         (_, []) => warnings.push("A job may run twice, if its worker is still running it.".to_owned()),
-        (all, live) => warnings.push(format!(
-            "{} of the {} may not have expired. If a worker still runs such a job, it runs twice.",
-            count(live.len() as u64),
-            counted(all.len() as u64, "lease")
-        )),
+        (all, live) => {
+            let leases = counted(all.len() as u64, "lease");
+            let some = if live.len() < all.len() {
+                format!("{} of the", count(live.len() as u64))
+            } else {
+                "These".to_owned()
+            };
+            warnings.push(format!(
+                "{some} {leases} may not have expired. If a worker still runs such a job, it runs twice."
+            ));
+            warnings.extend(release.assumed_end.clone());
+        }
     }
     if let Some(assumption) = &release.assumption
         && live.len() < unsure.len()
@@ -96,7 +104,7 @@ fn word_warnings(preview: &mut Preview) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{JobAction, JobMatch, Operation, ShownJob, Which};
+    use crate::model::{JobAction, JobMatch, Operation, ShownJob};
 
     /// A lease for each letter: `e` has expired, and `l` is live. The workers of capitals are dead.
     fn preview(leases: &str) -> Preview {
@@ -133,6 +141,7 @@ mod tests {
             ("L", "other", 1, None),
             ("EL", "other", 1, None),
             ("l", "live", 3, Some("l")),
+            ("ll", "These 2 leases may not have expired", 3, Some("2")),
             ("elL", "1 of the 3 leases may not have expired", 3, Some("3")),
         ] {
             let preview = preview(leases);

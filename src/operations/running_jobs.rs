@@ -3,13 +3,14 @@
 use std::collections::HashSet;
 
 use super::batches::Tally;
+use super::command;
 use super::ids::exact_ids;
 use super::one_job::case_of;
 use crate::model::{JobAction, JobState, NextStep, Preview, ShownJob};
 use crate::postgres::Session;
 use crate::queue::profile::ActionCase;
 use crate::queue::{Fate, Queue};
-use crate::text::{clean, counted, quote_shell};
+use crate::text::counted;
 
 fn is_running(job: &ShownJob) -> bool {
     job.state == Some(JobState::Running)
@@ -55,7 +56,7 @@ pub(super) async fn next_steps(
     if !unheard.is_empty() {
         steps.push(NextStep {
             purpose: "no worker is known to hear the request; if the worker is gone".to_owned(),
-            command: format!("pgwake job release {} --live{options}", as_arguments(&unheard)),
+            command: command::with_ids(JobAction::Release, &unheard, &format!(" --live{options}")),
         });
     }
     let retried = find_retriable(session, queue, &changed).await;
@@ -63,7 +64,7 @@ pub(super) async fn next_steps(
         let jobs = counted(retried.len() as u64, "running job");
         steps.push(NextStep {
             purpose: format!("a retry runs a job twice if it hasn't stopped; to bring back {jobs}"),
-            command: format!("pgwake job retry {}{options}", as_arguments(&retried)),
+            command: command::with_ids(JobAction::Retry, &retried, options),
         });
     }
     steps
@@ -90,8 +91,4 @@ async fn find_retriable(session: &Session, queue: &Queue, ids: &[String]) -> Vec
         }
     }
     retriable
-}
-
-fn as_arguments(ids: &[String]) -> String {
-    Vec::from_iter(ids.iter().map(|id| quote_shell(&clean(id)))).join(" ")
 }

@@ -11,7 +11,7 @@ use super::{Operator, caveats, operator_name};
 use crate::model::{Ended, JobAction, Operation, Preview, ShownJob};
 use crate::postgres::Error;
 use crate::queue::profile::ActionCase;
-use crate::queue::{Audit, Change, Queue, QueueError, TableIdentity};
+use crate::queue::{Audit, Change, Queue, QueueError, TableIdentity, UndoColumns};
 use crate::text::{ago, clean, counted, quote_shell};
 
 /// What a person must know about the way back from a give-up. `None` if it's open for as long as they like.
@@ -52,7 +52,6 @@ impl Saving {
                 &format!("; pgwake can't undo this for {lost}, which it didn't find given up afterwards");
         }
         if self.jobs == 0 && !is_in_doubt {
-            let _ = std::fs::remove_file(path);
             return;
         }
         if path.is_file() {
@@ -71,7 +70,17 @@ impl Saving {
 }
 
 impl Operator {
-    /// Creates the file of a give-up, and names it in the audit file. `None` if there's no way back.
+    /// Leaves a file for a give-up that has no job to save. Otherwise the newest file would be that of an older give-up.
+    pub(crate) async fn save_empty_give_up(&mut self, name: &str) -> Result<(), QueueError> {
+        let Some(audit_file) = self.audit.clone() else { return Ok(()) };
+        let address = self.conninfo.address();
+        let (session, queue) = self.open_queue(name).await?;
+        let header = UndoHeader::new(address, name, queue.identity(session).await?, UndoColumns::default());
+        UndoWriter::create(&audit_file, &header)?.finish(0);
+        Ok(())
+    }
+
+    /// Creates the file of a give-up, and names it in the audit file. `None` if there's no folder for it.
     pub(super) async fn begin_saving(
         &mut self,
         name: &str,
@@ -80,9 +89,6 @@ impl Operator {
         let Some(audit_file) = self.audit.clone() else { return Ok(None) };
         let address = self.conninfo.address();
         let (session, queue) = self.open_queue(name).await?;
-        if !queue.has_undo() {
-            return Ok(None);
-        }
         let plan = queue.plan_undo(session, None).await?;
         let has_coarse_time = queue.why_undo_needs_same_rows().is_none() && !plan.has_fine_time();
         let header = UndoHeader::new(address, name, queue.identity(session).await?, plan.columns());
@@ -151,7 +157,11 @@ impl Operator {
         }
         preview.left_out = (!reasons.is_empty()).then(|| reasons.join("; "));
         if preview.jobs.is_empty() {
-            let why = preview.left_out.as_deref().unwrap_or("the give-up ended before it changed a job");
+            let no_jobs = match file.header.jobs {
+                Some(_) => "this give-up changed no waiting job, and a running job gets no undo",
+                None => "the give-up ended before it changed a job",
+            };
+            let why = preview.left_out.as_deref().unwrap_or(no_jobs);
             preview.refusal = Some(format!("nothing to restore; {why}"));
         }
         preview.warnings.extend(preview.left_out.iter().map(|others| format!("{others}.")));

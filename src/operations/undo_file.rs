@@ -16,7 +16,7 @@ use super::operator_name;
 use crate::config::open_private_log;
 use crate::postgres::Error;
 use crate::queue::{SavedBatch, TableIdentity, UndoColumns};
-use crate::text::{Decoded, clean, count, counted, decoded, quote_shell};
+use crate::text::{Decoded, clean, count, counted, decoded};
 
 const VERSION: u32 = 2;
 /// Longer than any first line, in bytes.
@@ -140,7 +140,7 @@ impl UndoReader {
         let mut line = Vec::new();
         file.by_ref().take(LONGEST_HEADER).read_until(b'\n', &mut line).map_err(unreadable)?;
         let header =
-            read_header(&line, path).map_err(|why| Error::NotApplicable(format!("{shown_path} {why}")))?;
+            read_header(&line).map_err(|why| Error::NotApplicable(format!("{shown_path} {why}")))?;
         Ok(Self { header, shown_path, file, lines: 1, jobs: 0, flaw: None })
     }
 
@@ -230,7 +230,7 @@ fn whole_jobs_of(line: &[u8]) -> Option<SavedBatch> {
 }
 
 /// The error continues a sentence that begins with the file's name.
-fn read_header(line: &[u8], path: &Path) -> Result<UndoHeader, String> {
+fn read_header(line: &[u8]) -> Result<UndoHeader, String> {
     let value: serde_json::Value = serde_json::from_slice(line).unwrap_or_default();
     match value.get("pgwake_undo").and_then(serde_json::Value::as_u64) {
         Some(version) if version > u64::from(VERSION) => {
@@ -238,10 +238,6 @@ fn read_header(line: &[u8], path: &Path) -> Result<UndoHeader, String> {
         }
         Some(_) => serde_json::from_value(value)
             .map_err(|_| "has a damaged first line; use a copy of it".to_owned()),
-        None if path.extension().is_some_and(|extension| extension == "ids") => Err(format!(
-            "has only ids; to make those jobs due now, run: pgwake job retry - --yes < {}",
-            quote_shell(&clean(&path.display().to_string()))
-        )),
         None => Err("isn't the file of a give-up; name the one that the give-up printed".to_owned()),
     }
 }

@@ -89,6 +89,17 @@ pub fn quote_shell(value: &str) -> String {
     shlex::Quoter::new().allow_nul(true).quote(value).unwrap_or_default().into_owned()
 }
 
+/// A command for a shell. Each of the `options` begins with a space. If an argument would pass for an option, the
+/// arguments come last, after `--`.
+pub(crate) fn shell_command(start: &str, arguments: &[&str], options: &str) -> String {
+    let words = Vec::from_iter(arguments.iter().map(|word| quote_shell(&super::clean(word)))).join(" ");
+    if arguments.iter().any(|word| word.starts_with('-')) {
+        format!("{start}{options} -- {words}")
+    } else {
+        format!("{start} {words}{options}")
+    }
+}
+
 /// Makes a statement safe to print without changing what it does. A quoted name that a terminal would obey or hide is
 /// written with escapes, as `U&"a\+00001B"`.
 pub fn printable_sql(mut sql: &str) -> String {

@@ -22,7 +22,7 @@ pub(crate) use encoding::{Decoded, decoded};
 pub(crate) use format::at_most_ago;
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};
 pub(crate) use format::{job_name, rough_count, sentence, worker_name};
-pub(crate) use ident::{channel_after, sql_name, without_line_comments};
+pub(crate) use ident::{channel_after, shell_command, sql_name, without_line_comments};
 pub use ident::{
     channel_problem, printable_sql, qualified, quote_conninfo, quote_ident, quote_literal, quote_shell,
 };

@@ -111,6 +111,10 @@ impl Side {
 
         let mut args = vec!["job"];
         args.extend(case.pgwake.iter().map(String::as_str));
+        // The cases compare what a release writes, also where pgwake only assumes the limit of a lease.
+        if args[1] == "release" && !args.contains(&"--live") && !case.says.contains("--live") {
+            args.push("--live");
+        }
         args.extend(["--yes", "-U", role, "-d", &self.database.conninfo]);
         let ran = program::run(&args, &[], "");
         let output = format!("{}{}", ran.out, ran.err);

@@ -5,7 +5,7 @@ use serde_json::Value;
 use tokio_postgres::Client;
 
 use super::stored::{V16, assert_kept, differences, read, restore, side_by_side, succeed};
-use crate::program::{Screen, home, run};
+use crate::program::{Screen, home, run, run_printed};
 use crate::support::queue::ask;
 use crate::support::{DEADLINE, Db, database, server, wait_until};
 
@@ -97,9 +97,9 @@ async fn a_profile_with_an_assumed_limit_of_attempts_opens_its_table() {
     open_saved_profile("e04fb778").await;
 }
 
-/// People keep this command in a ticket or a chat. It must work as it was printed, whatever pgwake prints today.
+/// People keep the command that this commit printed. It says what it lacks, and `job undo` prints one that works.
 #[tokio::test]
-async fn the_command_that_202ce220_printed_undoes_its_give_up() {
+async fn the_ids_that_202ce220_stored_undo_their_give_up() {
     let printed = read("202ce220", "undo.txt");
     let (command, file) = printed.trim_end().split_once(" < ").unwrap();
     let args: Vec<&str> = command.strip_prefix("pgwake ").unwrap().split(' ').collect();
@@ -113,7 +113,14 @@ async fn the_command_that_202ce220_printed_undoes_its_give_up() {
     let (host, port) = (server().socket_dir().display().to_string(), server().port().to_string());
     let env = [("PGHOST", &*host), ("PGPORT", &*port), ("PGUSER", "postgres"), ("PGDATABASE", &*db.name)];
     let ran = run(&args, &env, &ids);
-    assert_eq!(ran.code, 0, "{ran:?}");
+    assert!(ran.code == 1 && ran.err.contains("--cancelled"), "{ran:?}");
+    assert_eq!(ask(&client, failed).await.unwrap(), "2 8 11 12 13");
+    let path = home().join(format!("{}.ids", db.name));
+    std::fs::write(&path, ids).unwrap();
+    let advice =
+        run(&["job", "undo", path.to_str().unwrap(), "--queue", "jobs", "-d", db.conninfo()], &[], "").err;
+    let ran = run_printed(advice.split_once("run: ").unwrap().1);
+    assert_eq!(ran.code, 0, "{advice}: {ran:?}");
     assert_eq!(ask(&client, failed).await.unwrap(), "2 8");
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "11", "12", "13"]);
 }

@@ -314,9 +314,19 @@ impl Drop for Screen {
 /// Runs the command that an action printed as its way back, as a shell would.
 pub fn undo(output: &str) -> Ran {
     let (_, command) =
-        output.split_once("to undo this: pgwake ").unwrap_or_else(|| panic!("no way back: {output}"));
-    let script = format!("printf '%s\\n' {}", command.lines().next().unwrap());
+        output.split_once("to undo this: ").unwrap_or_else(|| panic!("no way back: {output}"));
+    run_printed(command)
+}
+
+/// Runs the command in the first line, as a shell would. It may take its input from a file.
+pub fn run_printed(text: &str) -> Ran {
+    let line = text.lines().next().unwrap().strip_prefix("pgwake ").unwrap();
+    let (command, input) = match line.split_once(" < ") {
+        Some((command, file)) => (command, std::fs::read_to_string(file).unwrap()),
+        None => (line, String::new()),
+    };
+    let script = format!("printf '%s\\n' {command}");
     let words =
         String::from_utf8(Command::new("sh").args(["-c", &script]).output().unwrap().stdout).unwrap();
-    run(&words.lines().collect::<Vec<_>>(), &[], "")
+    run(&words.lines().collect::<Vec<_>>(), &[], &input)
 }

@@ -13,9 +13,9 @@ use crate::text::{clean, quote_shell, without_secrets};
 pub(super) const OF_LISTS: [&str; 2] = ["find", "since"];
 const ACTIONS: [JobAction; 4] =
     [JobAction::Release, JobAction::Retry, JobAction::GiveUp, JobAction::RunNow];
-const ONLY_OF_ACTION: [&str; 4] = ["live", "dry-run", "yes", "reason"];
+const ONLY_OF_ACTION: [&str; 5] = ["live", "cancelled", "dry-run", "yes", "reason"];
 /// An action on ids has no use for these.
-const LEFT_OUT: [&str; 3] = ["all", "careful", "cancelled"];
+const LEFT_OUT: [&str; 2] = ["all", "careful"];
 
 /// `None` unless the command line is an action whose only mistake is such an option.
 pub(super) fn advice(args: &[OsString]) -> Option<String> {
@@ -78,7 +78,8 @@ fn choice_of(action: JobAction, matches: &ArgMatches) -> Vec<String> {
     let has_state = matches.contains_id("state") || !SearchTerms::parse(&find).states.is_empty();
     let mut options = Vec::new();
     match action {
-        JobAction::Release if !matches.get_flag("live") && !matches.get_flag("expired") => {
+        JobAction::Release if matches.get_flag("expired") => {}
+        JobAction::Release if !matches.get_flag("live") || matches.get_flag("all") => {
             options.push("--expired")
         }
         _ if has_state => {}

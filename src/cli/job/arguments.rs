@@ -72,10 +72,10 @@ pub struct OperationArgs {
     /// Retry a few jobs first, watch them end, then retry the rest in batches. Stops if jobs fail again.
     #[arg(long, conflicts_with = "ids")]
     pub careful: bool,
-    /// Also retry jobs that somebody cancelled or gave up. Without this, only their ids retry them.
+    /// Also retry jobs that somebody cancelled or gave up. Without this, only ids on the command line retry them.
     #[arg(long, conflicts_with = "careful")]
     pub cancelled: bool,
-    /// Also release leases that haven't expired. That stops no worker, so the job may run twice.
+    /// Also release leases that haven't expired, or whose limit is only assumed. That stops no worker, so the job may run twice.
     /// Or give up running jobs by their ids. Some libraries then ask the job to stop.
     #[arg(long)]
     pub live: bool,
@@ -88,6 +88,9 @@ pub struct OperationArgs {
     /// Reason, for the audit log.
     #[arg(long, default_value = "from the command line")]
     pub reason: String,
+    /// Whether the ids came from standard input, so that nobody may have seen them.
+    #[arg(skip)]
+    pub(super) are_ids_piped: bool,
 }
 
 #[derive(Debug, Args)]
@@ -159,7 +162,8 @@ impl Choice {
 impl OperationArgs {
     /// Reads the ids from standard input, if they come from there.
     pub(super) fn complete_ids(&mut self, command: &str) -> Result<(), Failure> {
-        self.ids = if self.ids == ["-"] {
+        self.are_ids_piped = self.ids == ["-"];
+        self.ids = if self.are_ids_piped {
             read_ids().map_err(|why| Failure::usage(format!("{command}: standard input: {why}")))?
         } else {
             self.ids.iter().map(|id| plain_id(id).to_owned()).collect()
@@ -167,17 +171,24 @@ impl OperationArgs {
         ensure_few_enough(&self.ids).map_err(|why| Failure::usage(format!("{command}: {why}")))
     }
 
+    /// For a release, `--all` means the same as `--expired`.
+    pub(super) fn wants_expired(&self) -> bool {
+        self.expired || self.all
+    }
+
     pub(super) fn which(&self, command: &str, action: JobAction) -> Result<Which, Failure> {
+        let are_ids_typed = !self.ids.is_empty() && !self.are_ids_piped;
         let only = JobMatch {
-            live: self.live,
+            live: self.live && !(action == JobAction::Release && self.wants_expired()),
             careful: self.careful,
-            cancelled: self.cancelled,
+            cancelled: self.cancelled || are_ids_typed,
             ids: (!self.ids.is_empty()).then(|| self.ids.clone()),
             ..self.choice.jobs()
         };
+        let spares_stopped = action == JobAction::Retry && !only.cancelled;
         match self.ids.as_slice() {
             [] => {}
-            [id] if !only.goes_by_time_added() => return Ok(Which::Job(id.clone())),
+            [id] if !only.goes_by_time_added() && !spares_stopped => return Ok(Which::Job(id.clone())),
             _ => return Ok(Which::Listed(only)),
         }
         for (is_given, option, fits) in [
@@ -214,9 +225,9 @@ impl OperationArgs {
         let is_named = [&only.job_type, &only.cause, &only.search].iter().any(|name| name.is_some())
             || only.workers.is_some()
             || !only.columns.is_empty();
-        if self.live && action == JobAction::Release && !is_named {
+        if only.live && action == JobAction::Release && !is_named {
             return Err(Failure::usage(format!(
-                "{command}: --live needs job ids, --worker NAME or --type TYPE"
+                "{command}: --live needs job ids, --worker NAME, --type TYPE or --expired"
             )));
         }
         Ok(Which::All(only))

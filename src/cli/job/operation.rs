@@ -1,6 +1,7 @@
 //! `pgwake job release`, `retry`, `give-up`, `undo`, `run-now`, `pause` and `resume`, with the dashboard's safeguards.
 
 use std::io::{BufRead, IsTerminal, Write};
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use chrono::SecondsFormat;
@@ -9,7 +10,7 @@ use super::arguments::UndoArgs;
 pub use super::arguments::{OperationArgs, PauseArgs};
 use super::progress_line::ProgressLine;
 use super::queue_of_jobs::{CHOOSE, find_queue_of_give_up, find_queue_with_jobs, queue_names};
-use crate::cli::options::hints::same_queue;
+use crate::cli::options::hints::{same_choice, same_queue};
 use crate::cli::signals::QuitSignals;
 use crate::cli::{
     Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err, print_warnings,
@@ -18,7 +19,7 @@ use crate::model::{ActionEvent, Ended, Event, JobAction, Operation, Preview, Sin
 use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
-use crate::text::{clean, count, counted};
+use crate::text::{clean, count, counted, quote_shell};
 
 pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: OperationArgs) -> Outcome {
     let command = action.command();
@@ -42,11 +43,25 @@ pub(in crate::cli) async fn pause(connect: &Connect, on: bool, args: PauseArgs) 
 
 pub(super) async fn undo(connect: &Connect, args: UndoArgs) -> Outcome {
     let UndoArgs { file, same_database, dry_run, yes, reason } = args;
-    let saved = UndoReader::open(&file).map_err(Failure::usage)?;
+    let saved = match UndoReader::open(&file) {
+        Err(_) if file.is_file() && file.extension().is_some_and(|extension| extension == "ids") => {
+            return Err(Failure::usage(advice_for_ids(connect, &file)?));
+        }
+        saved => saved.map_err(Failure::usage)?,
+    };
     let args = OperationArgs { dry_run, yes, reason, ..OperationArgs::default() };
     let operation =
         |queue: &str| Operation::Undo { queue: queue.to_owned(), file: file.clone(), same_database };
     run_each(connect, "undo", &args, Queues::OfGiveUp(&saved), operation).await
+}
+
+fn advice_for_ids(connect: &Connect, file: &Path) -> Result<String, Failure> {
+    let options = same_choice(connect, Options::load(connect, None)?.conninfo()?.settings());
+    let file = clean(&file.display().to_string());
+    Ok(format!(
+        "{file} has only ids; to make those jobs due now, run: pgwake job retry - --cancelled --yes{options} < {}",
+        quote_shell(&file)
+    ))
 }
 
 /// The queues on which an operation runs.
@@ -190,7 +205,7 @@ impl Output {
     fn refusals(&self, preview: &Preview) -> Step {
         let refused =
             preview.listed.iter().filter_map(|job| Some(about_job(&job.id, job.row.as_ref().err()?)));
-        fail_with(refused.collect())
+        fail_with(refused.collect(), preview)
     }
 
     /// Fails with the jobs of a list that weren't changed.
@@ -202,21 +217,22 @@ impl Output {
             all.push(if is_stopped { not_tried(left, preview.listed.len()) } else { ended.text.clone() });
         }
         all.extend(self.trouble.get().map(|why| format!("{}; {why}", ended.text)));
-        fail_with(all)
+        fail_with(all, preview)
     }
 }
 
 /// `Err(None)`: a quit signal has arrived before the operation started.
 type Step = Result<(), Option<String>>;
 
-fn fail_with(failures: Vec<String>) -> Step {
+fn fail_with(failures: Vec<String>, preview: &Preview) -> Step {
     /// More failures than this get a line each.
     const IN_ONE_LINE: usize = 10;
     if failures.len() > IN_ONE_LINE {
         for failure in &failures {
             print_err(format_args!("pgwake: {failure}"));
         }
-        return Err(Some("not all jobs were changed; the lines above say why".to_owned()));
+        let left_out = preview.left_out.as_ref().map_or_else(String::new, |jobs| format!("; {jobs}"));
+        return Err(Some(format!("not all jobs were changed; the lines above say why{left_out}")));
     }
     if failures.is_empty() { Ok(()) } else { Err(Some(failures.join("; "))) }
 }
@@ -250,11 +266,20 @@ impl Dialogue<'_> {
             }
             // Unless a job was named, having nothing to do isn't a failure.
             let is_release = matches!(operation, Operation::Jobs { action: JobAction::Release, .. });
-            let live = if is_release && args.choice.worker.is_some() && !args.live {
+            let is_of_worker = is_release && args.choice.worker.is_some();
+            let live = if is_of_worker && args.wants_expired() {
+                "; for leases that haven't expired, use --live instead of --expired"
+            } else if is_of_worker && !args.live {
                 "; add --live for leases that haven't expired"
             } else {
                 ""
             };
+            if let Operation::Jobs { queue, action: JobAction::GiveUp, .. } = operation
+                && args.yes
+                && !args.dry_run
+            {
+                self.operator.save_empty_give_up(queue).await.map_err(|e| e.to_string())?;
+            }
             return say(&format!("{place}{why}{live}\n"));
         }
         if args.dry_run {
@@ -263,11 +288,11 @@ impl Dialogue<'_> {
         }
         if !args.yes {
             self.ask(&preview, place).await?;
-        } else if let Operation::Jobs { action, .. } = operation
+        } else if let Operation::Jobs { action, which, .. } = operation
             && preview.takes_live_jobs
             && !args.live
         {
-            return Err(Some(format!("{} {}", preview.warnings.join(" "), add_live(*action))));
+            return Err(Some(why_live_is_needed(&preview, *action, which)));
         } else {
             print_warnings(&preview.warnings);
         }
@@ -338,6 +363,17 @@ impl Dialogue<'_> {
             print_err(format_args!("{}: {}", step.purpose, step.command));
         }
         result
+    }
+}
+
+fn why_live_is_needed(preview: &Preview, action: JobAction, which: &Which) -> String {
+    match preview.release.as_ref().and_then(|release| release.assumed_end.as_ref()) {
+        // After a condition, --live alone would take more than these leases.
+        Some(assumed_end) if which.goes_by_expiry() => format!(
+            "{} left alone: a worker may still run such a job, and then it runs twice. {assumed_end} Or release anyway: {} --yes",
+            preview.target, preview.command
+        ),
+        _ => format!("{} {}", preview.warnings.join(" "), add_live(action)),
     }
 }
 

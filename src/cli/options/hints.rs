@@ -19,13 +19,24 @@ pub(in crate::cli) fn same_queue(connect: &Connect, settings: &[Setting], queue:
         builtin.iter().any(|p| p.usual_name() == library && p.name != library)
     });
     let queue = connect.queue.as_deref().or((profile.is_none() || may_be_older).then_some(queue));
-    let target = connect.dbname.as_deref().filter(|text| text.starts_with('@'));
-    let dbname = target.map_or_else(|| conninfo_text(settings), str::to_owned);
     let choice = match connect.table.iter().find(|table| clean(table) == shown) {
         Some(table) => as_options([("--table", Some(table.as_str()))]),
         None => as_options([("--profile", profile), ("--queue", queue)]),
     };
-    choice + &same_server(connect, &dbname)
+    choice + &same_connection(connect, settings)
+}
+
+/// Rebuilds the user's options, so that a suggested command finds the same queues. Omits passwords.
+pub(in crate::cli) fn same_choice(connect: &Connect, settings: &[Setting]) -> String {
+    let profiles = connect.profile.iter().map(|name| ("--profile", Some(name.as_str())));
+    let tables = connect.table.iter().map(|name| ("--table", Some(name.as_str())));
+    as_options(profiles.chain(tables).chain([("--queue", connect.queue.as_deref())]))
+        + &same_connection(connect, settings)
+}
+
+fn same_connection(connect: &Connect, settings: &[Setting]) -> String {
+    let target = connect.dbname.as_deref().filter(|text| text.starts_with('@'));
+    same_server(connect, &target.map_or_else(|| conninfo_text(settings), str::to_owned))
 }
 
 /// Rebuilds the user's options, so that a suggested command reaches this database of the same server. Omits passwords.
@@ -71,8 +82,11 @@ fn same_server(connect: &Connect, dbname: &str) -> String {
 }
 
 fn as_options<'a>(options: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> String {
-    options
-        .into_iter()
-        .filter_map(|(name, value)| Some(format!(" {name} {}", quote_shell(value?))))
-        .collect()
+    let mut text = String::new();
+    for (name, value) in options {
+        let Some(value) = value else { continue };
+        let between = if value.starts_with('-') { '=' } else { ' ' };
+        text += &format!(" {name}{between}{}", quote_shell(value));
+    }
+    text
 }

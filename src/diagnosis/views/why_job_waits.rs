@@ -19,7 +19,7 @@ use crate::diagnosis::state::workers::records::about_mover;
 use crate::model::{
     Cause, Death, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
 };
-use crate::text::{age, ago, count, counted, quote_shell};
+use crate::text::{age, ago, count, counted, shell_command};
 
 /// A library's worker whose heartbeat is older than this many seconds may have been killed since.
 const JUST_SEEN_S: f64 = 2.0;
@@ -71,9 +71,9 @@ impl Why {
         let Some(action) = self.action else {
             return find(self.cause).map(|(_, finding)| format!("pgwake runbook {}", finding.name));
         };
-        let is_plain = id.starts_with(|c: char| c.is_ascii_alphanumeric())
+        let is_plain = id.contains(|c: char| c.is_ascii_alphanumeric())
             && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-        is_plain.then(|| format!("pgwake job {} {id}{options}", action.word().replace(' ', "-")))
+        is_plain.then(|| shell_command(&format!("pgwake job {}", action.command()), &[id], options))
     }
 }
 
@@ -276,11 +276,13 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
         let since = pause.lasted(facts.sample.taken_at).map_or_else(String::new, |lasted| {
             format!(" since {} ({})", pause.since.format("%Y-%m-%d %H:%M:%SZ"), age(lasted))
         });
-        let name =
-            if pause.job_type.is_empty() { "--all".to_owned() } else { quote_shell(&pause.job_type) };
+        let command = match pause.job_type.as_str() {
+            "" => "pgwake job resume --all".to_owned(),
+            name => shell_command("pgwake job resume", &[name], ""),
+        };
         let resume = match pause.is_read_only {
             true => "resume it in the library".to_owned(),
-            false => format!("z on the Jobs screen resumes it, as does pgwake job resume {name}"),
+            false => format!("z on the Jobs screen resumes it, as does {command}"),
         };
         return because("paused", format!("{what} has been paused{since}{}; {resume}", pause.by_whom()));
     }
@@ -487,7 +489,8 @@ mod tests {
     fn an_id_that_a_shell_would_run_is_in_no_command() {
         let command = |id: &str| because("failed", "").helps(JobAction::Retry).command(id, " -d shop");
         assert_eq!(command("0b1c-7d1e").as_deref(), Some("pgwake job retry 0b1c-7d1e -d shop"));
-        for id in ["1; reboot", "$(reboot)", "`reboot`", "1\nreboot", "--all", ""] {
+        assert_eq!(command("--all").as_deref(), Some("pgwake job retry -d shop -- --all"));
+        for id in ["1; reboot", "$(reboot)", "`reboot`", "1\nreboot", "-", ""] {
             assert_eq!(command(id), None, "{id}");
         }
     }

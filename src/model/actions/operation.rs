@@ -141,12 +141,17 @@ pub enum Which {
     Job(String),
     /// All jobs that match the filter and that the action applies to.
     All(JobMatch),
-    /// The jobs in [`JobMatch::ids`], each with a result of its own. Of the other fields, only `live` and the times at
-    /// which jobs were added apply.
+    /// The jobs in [`JobMatch::ids`], each with a result of its own. Of the other fields, only `live`, `cancelled` and
+    /// the times at which jobs were added apply.
     Listed(JobMatch),
 }
 
 impl Which {
+    /// Whether a release takes only leases whose ends have passed.
+    pub(crate) fn goes_by_expiry(&self) -> bool {
+        matches!(self, Self::All(only) if !only.live)
+    }
+
     pub(crate) fn filter(&self) -> Option<&JobMatch> {
         match self {
             Self::Job(_) => None,
@@ -204,8 +209,10 @@ pub(crate) struct Release {
     pub leases: Vec<HeldLease>,
     /// What the result of a worker that has lost its lease may do.
     pub late_result: Option<String>,
-    /// Why leases may only seem to have expired.
+    /// Why heartbeats may only seem to be missing.
     pub assumption: Option<String>,
+    /// What to set, if leases have passed an end that's only assumed. They count as live.
+    pub assumed_end: Option<String>,
     /// So many of the preview's first warnings follow from this.
     pub warnings: usize,
 }

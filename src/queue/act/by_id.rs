@@ -53,13 +53,17 @@ impl Queue {
         Ok(ById { found, malformed, shared })
     }
 
-    /// How many of these failed jobs a person gave up.
-    pub(crate) async fn count_given_up(&self, session: &Session, ids: &[String]) -> Result<u64, Error> {
+    /// The indexes of the ids whose jobs count as failed because a person gave them up.
+    pub(crate) async fn given_up_ids(
+        &self,
+        session: &Session,
+        ids: &[String],
+    ) -> Result<HashSet<usize>, Error> {
         if self.inner.library.job.given_up.is_none() {
-            return Ok(0);
+            return Ok(HashSet::new());
         }
         let sql = self.builder().for_each_id(LibraryBuilder::find_given_up);
-        Ok(look_up_ids(session, &sql, ids, |_| Ok(())).await?.found.len() as u64)
+        Ok(look_up_ids(session, &sql, ids, |_| Ok(())).await?.found.into_keys().collect())
     }
 
     /// The indexes of the ids that a job has.

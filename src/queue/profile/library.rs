@@ -8,6 +8,7 @@
 //! `{rescue_after}` the interval `rescue.after`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -19,7 +20,7 @@ use super::sections::{
 };
 use super::{ActionSql, Partner, UndoSql};
 use crate::model::{Counting, Fencing, JobState, Rescue, Served, Trouble};
-use crate::text::{clean, quote_literal};
+use crate::text::{clean, columns_of_row, quote_literal, time_text};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -431,6 +432,23 @@ impl Library {
 
     pub(in crate::queue) fn lease_end(&self) -> Option<&String> {
         given(&self.lease.until)
+    }
+
+    /// Sentences that say so, if a lease's end is only the time of its claim plus a limit that the application may have raised.
+    pub(in crate::queue) fn assumed_lease_end(&self) -> Option<String> {
+        let rescue = self.rescue.as_ref()?;
+        // An end that's the earlier of a missed heartbeat and a stored deadline proves no death, so it lacks `heartbeat`.
+        let reads_heartbeat =
+            columns_of_row(self.lease_end()?).iter().any(|name| name.contains("heartbeat"));
+        if rescue.heartbeat || reads_heartbeat {
+            return None;
+        }
+        Some(format!(
+            "The limit of a lease is only assumed ({}, {}). To confirm or correct it, set rescue_after in [limits.{}].",
+            time_text(Duration::from_secs(rescue.after?)),
+            clean(rescue.assumed.as_ref()?),
+            self.profile_name,
+        ))
     }
 
     pub(in crate::queue) fn lease_holder(&self) -> Option<&String> {

@@ -100,7 +100,7 @@ async fn an_older_oban_table_without_suspended_jobs_or_meta_still_works() {
     let f = Fixture::of("oban", "oban_jobs").await;
     f.run("alter type oban_job_state rename value 'suspended' to 'other'; alter table oban_jobs drop meta")
         .await;
-    assert!(f.act("release 11").contains("no attempts were left"));
+    assert!(f.act("release 11 --live").contains("no attempts were left"));
     f.act("run-now 6");
     f.counts(&[("ready", 6), ("failed", 3)]);
 }
@@ -114,7 +114,7 @@ async fn only_the_python_port_of_oban_gets_notes_in_meta() {
         "alter table oban_jobs alter errors drop default, alter errors type jsonb using to_jsonb(errors)",
     )
     .await;
-    for command in ["give-up 2", "release 10", "retry 12"] {
+    for command in ["give-up 2", "release 10 --live", "retry 12"] {
         f.act(command);
     }
     f.is(2, "meta ? 'cancel_attempted_at'").await;
@@ -127,10 +127,10 @@ async fn a_river_release_adds_an_error_and_honours_a_requested_cancel() {
     let f = Fixture::of("river", "river_job").await;
     let marks = r#"{"cancel_attempted_at": "2026-01-01T00:00:00Z", "river:rescue_count": 2}"#;
     f.run(&format!("update river_job set metadata = '{marks}' where id = 11")).await;
-    f.act("release 10");
+    f.act("release 10 --live");
     f.is(10, "state = 'retryable' and metadata -> 'river:rescue_count' = '1'").await;
     f.is(10, "errors[1] ?& '{at,error,trace}' and errors[1] -> 'attempt' = '1'").await;
-    assert!(f.act("release 11").contains("cancelled, because"));
+    assert!(f.act("release 11 --live").contains("cancelled, because"));
     f.is(11, "state = 'cancelled' and cardinality(errors) = 1 and metadata -> 'river:rescue_count' = '3'")
         .await;
 }
@@ -328,7 +328,7 @@ async fn a_retry_adds_an_attempt_and_a_lost_last_attempt_ends_the_job() {
         jobs.act("retry 13");
         jobs.is(13, "state = 'available' and attempt = 3 and max_attempts = 4").await;
         jobs.run(&format!("update {table} set attempt = max_attempts where id = 11")).await;
-        jobs.act("release 11");
+        jobs.act("release 11 --live");
         jobs.is(11, "state = 'discarded'").await;
     }
     let underway = Fixture::of("underway", "underway.task").await;

@@ -63,7 +63,7 @@ async fn a_release_says_why_warns_once_and_keeps_the_rest_behind_tab() {
     screen.press("R");
     let text = screen.wait_for("Their leases have expired");
     assert!(text.contains(&format!("╭ Release 2 expired leases · river in {} ", db.name)), "{text}");
-    assert_eq!(text.matches("still run").count(), 1, "{text}");
+    assert_eq!(text.matches("runs twice").count(), 1, "{text}");
     let hidden = ["pgwake job release", "such as", "pgwake_found"];
     assert!(hidden.iter().all(|part| !text.contains(part)), "{text}");
     screen.press("\t");

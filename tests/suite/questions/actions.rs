@@ -76,6 +76,13 @@ async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Chang
     let mut command = vec!["job", verb, "--yes"];
     command.extend(live.then_some("--live"));
     command.extend(options);
+    let ran = exam.table.run(&command);
+    if change != Change::ReleaseExpired || !ran.err.contains("is only assumed") {
+        return ran;
+    }
+    // Even then, no lease that's within its limit may go.
+    exam.expect(ran.code == 1, || format!("a release by an assumed limit: {ran:?}"));
+    command.push("--live");
     exam.table.run(&command)
 }
 

@@ -35,20 +35,25 @@ pub(crate) struct LeaseDoubt {
     pub seconds: f64,
     /// The reason, and what to set. With no seconds, it's only a hint.
     pub why: Option<String>,
+    /// Set if leases may last for any time beyond their ends, which are only assumed. It says what to set.
+    pub assumed_end: Option<String>,
 }
 
 impl LeaseDoubt {
     /// The warning if this job's lease may be live. A release then needs `--live`.
     pub(crate) fn live_warning(&self, job: &JobFacts, now: DateTime<Utc>) -> Option<String> {
+        let assumed_end = self.assumed_end.as_ref().filter(|_| job.expires.is_some_and(|at| at <= now));
         let lease = match job.expires {
             Some(at) if at > now => "hasn't expired",
+            Some(_) if assumed_end.is_some() => "may not have expired",
             Some(at) if (now - at).as_seconds_f64() < self.seconds => "may not have expired",
             Some(_) => return None,
             None => "has no known end",
         };
         let worker = job.row.holder.as_deref().unwrap_or("a worker");
+        let advice = assumed_end.map_or_else(String::new, |advice| format!(" {advice}"));
         Some(format!(
-            "This lease {lease}: {worker} may be running the job right now, and then it runs twice."
+            "This lease {lease}: {worker} may be running the job right now, and then it runs twice.{advice}"
         ))
     }
 }
@@ -74,11 +79,13 @@ impl Queue {
     }
 
     pub(crate) async fn lease_doubt(&self, session: &Session) -> Result<LeaseDoubt, Error> {
-        let Some(watch) = &self.inner.completed.zone else { return Ok(LeaseDoubt::default()) };
+        let doubt =
+            LeaseDoubt { assumed_end: self.inner.library.assumed_lease_end(), ..LeaseDoubt::default() };
+        let Some(watch) = &self.inner.completed.zone else { return Ok(doubt) };
         let evidence = look_until(session, watch, Instant::now() + SECOND_LOOK).await?;
         let used = match (watch.choose(&evidence), watch.choice.clone()) {
             (Choice::Unknown(why), _) | (_, Choice::Unknown(why)) => {
-                return Ok(LeaseDoubt { seconds: f64::INFINITY, why: Some(why) });
+                return Ok(LeaseDoubt { seconds: f64::INFINITY, why: Some(why), ..doubt });
             }
             (_, Choice::Zone(at)) => evidence.offsets[at],
         };
@@ -92,7 +99,7 @@ impl Queue {
         let why = western.or(hint).map(|offset| {
             format!("the rows don't settle their time zone; {}", watch.advice(&evidence, offset))
         });
-        Ok(LeaseDoubt { seconds: western.map_or(0.0, |offset| f64::from(used - offset)), why })
+        Ok(LeaseDoubt { seconds: western.map_or(0.0, |offset| f64::from(used - offset)), why, ..doubt })
     }
 }
 

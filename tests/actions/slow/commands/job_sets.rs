@@ -114,7 +114,7 @@ async fn a_retry_by_ids_takes_given_up_jobs_and_warns() {
     job(&db, "give-up 1 2 3 --yes", "");
     run(&client, "update pgwake.jobs set status = 'failed', finished_at = now() where id in (4, 5)").await;
     for (ids, warning) in [("1 2 4", "revives 2 jobs "), ("3", "revives 1 job ")] {
-        let ran = job(&db, "retry --yes -", ids);
+        let ran = job(&db, "retry --cancelled --yes -", ids);
         assert!(ran.code == 0 && ran.err.contains(warning), "{ran:?}");
     }
     let ran = job(&db, "retry --yes 5", "");

@@ -48,9 +48,6 @@ impl Jobs {
 #[tokio::test]
 async fn an_id_that_two_jobs_have_changes_neither() {
     for sql in [
-        "create table tasks ({columns}) partition by list (job_type);
-         create table pay partition of tasks for values in ('pay'); create table rest partition of tasks default;
-         insert into tasks (job_type) values ('pay'), ('flood')",
         "create table tasks (shop text, name text, {columns}, primary key (shop, name));
          insert into tasks (shop, name, job_type) values ('a', 'b/c', 'pay'), ('a/b', 'c', 'flood')",
         "create table tasks (id int primary key, {columns}); create table child () inherits (tasks);
@@ -75,13 +72,86 @@ async fn ids_with_spaces_reach_the_action() {
 }
 
 #[tokio::test]
-async fn an_action_warns_that_the_address_of_a_row_may_name_another_job() {
-    let jobs =
-        Jobs::new("create table tasks ({columns}); insert into tasks (job_type) values ('pay'), ('flood')")
-            .await;
-    let ran = jobs.give_up_the_flood();
-    assert!(ran.err.contains("the id may name another job"), "{ran:?}");
-    assert_eq!(jobs.given_up().await, "flood");
+async fn without_a_key_an_id_names_its_own_row_and_no_later_one_at_its_address() {
+    let plain = "create table tasks ({columns})";
+    let partitioned = "create table tasks ({columns}) partition by list (job_type);
+        create table pay partition of tasks for values in ('pay'); create table rest partition of tasks default";
+    let done = "delete from tasks where job_type = 'flood'";
+    for (table, meanwhile, given_up) in [
+        (plain, &["vacuum freeze tasks"][..], "flood"),
+        (partitioned, &[], "flood"),
+        (plain, &[done, "vacuum tasks", "insert into tasks (job_type) values ('new')"], ""),
+        (plain, &[done, "vacuum full tasks"], ""),
+    ] {
+        let jobs =
+            Jobs::new(&format!("{table}; insert into tasks (job_type) values ('flood'), ('pay')")).await;
+        let ids = jobs.ids(&["--type", "flood"]);
+        for sql in meanwhile {
+            jobs.own.execute(sql).await;
+        }
+        let ran = jobs.job(&["give-up", "-", "--yes"], &ids);
+        let expected = (i32::from(given_up.is_empty()), given_up);
+        assert_eq!((ran.code, jobs.given_up().await.as_str()), expected, "{meanwhile:?}: {ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn without_a_key_a_careful_retry_is_refused_because_it_would_see_no_failure() {
+    let jobs = Jobs::new(
+        "create table tasks ({columns}); insert into tasks (status) values ('ready'), ('failed')",
+    )
+    .await;
+    let ran = jobs.job(&["retry", "--all", "--careful", "--yes"], "");
+    assert!(ran.code == 1 && ran.err.contains("without a key"), "{ran:?}");
+    assert_eq!(jobs.job(&["retry", "--all", "--yes"], "").code, 0);
+    assert_eq!(jobs.given_up().await, "");
+}
+
+#[tokio::test]
+async fn piped_ids_revive_stopped_jobs_only_with_the_option() {
+    // Without a word for cancelled, a job that's given up counts as failed.
+    for columns in [COLUMNS.to_owned(), COLUMNS.replace(", 'cancelled'", "")] {
+        let jobs = Jobs::new(&format!(
+            "create table tasks (id serial primary key, {columns});
+             insert into tasks (job_type, status, last_error) values ('mail', 'failed', 'timeout');
+             insert into tasks (job_type) select 'flood' from generate_series(1, 12)"
+        ))
+        .await;
+        assert_eq!(jobs.give_up_the_flood().code, 0);
+        let stopped = "select count(*) from tasks where status <> 'ready'";
+        let all = jobs.ids(&[]);
+        for (ids, left, says) in
+            [("2\n", "13", "job 2: left alone"), (all.as_str(), "12", "12 jobs left alone")]
+        {
+            let ran = jobs.job(&["retry", "-", "--yes"], ids);
+            let result = ran.err.lines().last().unwrap();
+            assert!(ran.code == 1 && result.contains(says) && result.contains("--cancelled"), "{ran:?}");
+            assert_eq!(jobs.own.text(stopped).await, left);
+        }
+        assert_eq!(jobs.job(&["retry", "2", "3", "--yes"], "").code, 0, "a person has typed these");
+        let ran = jobs.job(&["retry", "-", "--cancelled", "--yes"], "4\n5\n");
+        assert_eq!((ran.code, jobs.own.text(stopped).await.as_str()), (0, "8"), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn printed_commands_take_ids_that_begin_with_a_hyphen() {
+    let jobs = Jobs::new(
+        "create table tasks (id text primary key, {columns});
+         insert into tasks (id, status, last_error) values ('-dx7', 'failed', 'timeout'), ('-5', 'running', null), ('a', 'ready', null)",
+    )
+    .await;
+    let follow = |ran: Ran, lead: &str, more: &str| {
+        let said = ran.out + &ran.err;
+        let (_, command) = said.split_once(lead).unwrap_or_else(|| panic!("no {lead}: {said}"));
+        let ran = program::run_printed(&command.replacen(" --profile", &format!("{more} --profile"), 1));
+        assert_eq!(ran.code, 0, "{command}: {ran:?}");
+        ran
+    };
+    let shown = follow(jobs.job(&["failures"], ""), "in full: ", "");
+    follow(shown, "try: ", " --yes");
+    follow(jobs.job(&["give-up", "-", "--live", "--yes"], "-5\n"), "1 running job: ", " --yes");
+    assert_eq!(jobs.given_up().await, "");
 }
 
 #[tokio::test]

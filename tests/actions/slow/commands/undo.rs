@@ -171,7 +171,7 @@ async fn a_file_that_cannot_be_used_gets_one_line_and_changes_nothing() {
     scene.job("give-up --queue jobs --all --yes");
     let whole = std::fs::read_to_string(scene.file()).unwrap();
     for (name, text, code, advice) in [
-        ("old.ids", "1\n2\n".to_owned(), 2, "pgwake job retry - --yes <"),
+        ("old.ids", "1\n2\n".to_owned(), 2, "pgwake job retry - --cancelled --yes -d "),
         ("empty", String::new(), 2, "isn't the file of a give-up"),
         ("newer", whole.replace("\"pgwake_undo\":2", "\"pgwake_undo\":3"), 2, "newer pgwake"),
         ("damaged", whole.replace("\"were_running\"", "nonsense"), 1, "line 2"),
@@ -188,6 +188,35 @@ async fn a_file_that_cannot_be_used_gets_one_line_and_changes_nothing() {
     assert_eq!(scene.failed().await, "1 2");
     std::fs::write(scene.file(), format!("\u{feff}{}", whole.replace('\n', "\r\n"))).unwrap();
     assert_eq!((scene.undo_first("--yes").code, scene.failed().await.as_str()), (0, ""));
+}
+
+#[tokio::test]
+async fn the_newest_file_is_that_of_the_newest_give_up_even_if_it_saved_nothing() {
+    let scene = Scene::with_jobs(3).await;
+    let claim =
+        "update pgwake.jobs set status = 'running', locked_by = 'w', lease_token = gen_random_uuid(),
+                 locked_until = now() + interval '1 h' where id = 3";
+    run(&scene.client, claim).await;
+    let files = || {
+        let folder = std::fs::read_dir(scene.state.path().join("pgwake")).unwrap();
+        let mut files = Vec::from_iter(folder.map(|file| file.unwrap().path()));
+        files.retain(|path| path.extension().is_some_and(|it| it == "undo"));
+        files.sort();
+        files
+    };
+    assert_eq!(scene.job("give-up --queue jobs --all --yes").code, 0);
+    for unconfirmed in ["3 --yes", "3 --live --dry-run", "--type fax --yes --dry-run"] {
+        scene.job(&format!("give-up --queue jobs {unconfirmed}"));
+        assert_eq!(files().len(), 1, "{unconfirmed}");
+    }
+    for (at, jobs) in ["3 --live", "--type fax"].into_iter().enumerate() {
+        let ran = scene.job(&format!("give-up --queue jobs {jobs} --yes"));
+        assert!(ran.code == 0 && !ran.err.contains("to undo this"), "{ran:?}");
+        let ran = scene.job(&format!("undo {} --yes", files()[at + 1].display()));
+        assert!(ran.code == 1 && ran.err.contains("nothing to restore"), "{jobs}: {ran:?}");
+        assert_eq!(scene.failed().await, "1 2 3");
+    }
+    assert_eq!((scene.undo_first("--yes").code, scene.failed().await.as_str()), (0, "3"));
 }
 
 #[tokio::test]

@@ -240,7 +240,7 @@ async fn tables_are_found_under_other_names_and_in_other_schemas() {
             fixture.run(&format!(r#"alter table "App_{table}" set schema "Shop""#)).await;
         }
         assert_eq!(fixture.tally().await, "5 4 2 1 3 - -", "{library}");
-        fixture.says("job release --expired --yes", 0, "released");
+        fixture.says("job release --expired --live --yes", 0, "released");
         assert_eq!(fixture.tally().await, "6 4 1 0 3 - -", "{library}");
     }
 }
@@ -270,7 +270,7 @@ async fn laravel_needs_neither_uuids_nor_a_table_of_failed_jobs() {
 
     laravel.run("drop table failed_jobs").await;
     assert_eq!(laravel.tally().await, "6 4 2 1 - - -");
-    laravel.says("job release 11 --yes", 0, "no tries are left");
+    laravel.says("job release 11 --live --yes", 0, "no tries are left");
 }
 
 #[tokio::test]
