@@ -21,7 +21,7 @@ fn script(condition: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_same_failing_drains_stop_at_the_same_job_with_the_same_words() {
-    let once = IN_ORDER.replace('9', "1");
+    let (once, marked_once) = (IN_ORDER.replace('9', "1"), BY_MARKER.replace('9', "1"));
     for (profile, condition, runs, words) in [
         (BY_MARKER, "false", 5, ["5 runs in a row have failed", "used attempts of jobs 1, 2, 3, 4, 5"]),
         (
@@ -31,7 +31,12 @@ async fn the_same_failing_drains_stop_at_the_same_job_with_the_same_words() {
             ["5 runs of t0 in a row", "of jobs 3, 6, 9, 12, 15"],
         ),
         (once.as_str(), "false", 5, ["5 runs in a row have failed", "5 jobs have failed for good"]),
-        (once.as_str(), "test $((id % 2)) = 1", 10, ["some runs succeed", "5 jobs have failed for good"]),
+        (
+            marked_once.as_str(),
+            "test $((id % 2)) = 1",
+            10,
+            ["some runs succeed", "5 jobs have failed for good"],
+        ),
     ] {
         let (watched, scripted) = (outbox(30, profile).await, outbox(30, profile).await);
         let shown = drain(&watched, "30m", condition).wait_for("t go on");

@@ -196,7 +196,7 @@ async fn five_jobs_that_fail_for_good_between_successes_stop_the_drain_once() {
         let shown = screen.wait_for("t go on");
         let failed =
             scene.text("select count(*) from outbox where published_at is null and attempts > 0").await;
-        assert!(["5", "6"].contains(&failed.as_str()), "{failed}");
+        assert_eq!(failed, "5");
         assert!(shown.contains(&format!("{failed} jobs have failed for good")), "{shown}");
         assert!(!shown.contains("one more try"), "{shown}");
         screen.press("t");

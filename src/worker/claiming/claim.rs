@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
 use crate::postgres::{Backoff, Error, Session};
 use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, Job, JobFilter, Mark, NextDue};
-use crate::worker::finishing::inflight::cleanup_time;
+use crate::worker::finishing::inflight::{Stage, cleanup_time};
 use crate::worker::row_lock::{Taken, Watch, default_time_limit};
 use crate::worker::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use crate::worker::running::exec::TRIAL_OUTPUT;
@@ -100,14 +100,15 @@ impl Run {
         })
     }
 
-    /// Whether this queue's jobs run one at a time, and such a job is being claimed or hasn't ended.
+    /// Whether this queue's jobs run one at a time, and such a job is being claimed or hasn't ended. A failure counts
+    /// until it's recorded, because that may stop the worker.
     pub(super) fn waits_for_turn(&self, at: usize) -> bool {
         if !self.served[at].is_serial {
             return false;
         }
         for (other, served) in self.served.iter().enumerate() {
             let is_busy = !served.claims.is_empty()
-                || self.inflight.in_queue(other).any(|(_, job)| !job.stage.has_ended());
+                || self.inflight.in_queue(other).any(|(_, job)| !matches!(job.stage, Stage::Ended(Ok(()))));
             if served.is_serial && is_busy {
                 return true;
             }
