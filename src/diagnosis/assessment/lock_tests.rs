@@ -70,14 +70,17 @@ fn the_users_own_broken_for_still_sets_the_time() {
 }
 
 #[test]
-fn one_look_takes_the_longest_wait_or_else_the_transaction() {
+fn one_look_takes_the_larger_of_the_wait_and_the_transactions_age() {
     let pages = |transaction_s, wait_s: Option<f64>| {
         let mut sample = locked(7, transaction_s);
         let lock = Some(LockWait { seconds: wait_s, by: vec![7], ..LockWait::default() });
         sample.sessions = Reading::exact(vec![Session { pid: 8, lock, ..Session::default() }], AT);
         !watch(Thresholds::default(), 1, |_| sample.clone())[0].is_empty()
     };
-    assert!(!pages(Some(900.0), Some(20.0)));
+    assert!(pages(Some(80.0), Some(15.0)), "the clients time out, and wait again");
+    assert!(!pages(Some(30.0), Some(15.0)));
+    assert!(pages(Some(5.0), Some(70.0)), "they have waited for an earlier holder, too");
+    assert!(pages(None, Some(15.0)), "this role can't see the holder's transaction");
     assert!(pages(Some(900.0), Some(70.0)));
     assert!(!pages(Some(20.0), None));
     assert!(pages(Some(70.0), None));

@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     judged
 }
 
-/// A transaction may be far older than its lock, so its age is the last resort.
+/// Clients that time out begin their wait anew, so a wait is only a lower bound. `None` if a holder's age is hidden.
 fn locked_for_s(facts: Facts<'_>) -> Option<f64> {
     let streak = facts.roster().lock_streak?;
     let watched_s = facts.ago_s(streak.from);
@@ -43,8 +43,10 @@ fn locked_for_s(facts: Facts<'_>) -> Option<f64> {
         return Some(watched_s);
     }
     let locks = facts.sample.evidence.table_locks.current().map_or(&[][..], Vec::as_slice);
-    let mut waits_s =
-        Vec::from_iter(locks.iter().filter(|lock| !lock.granted).filter_map(|lock| lock.seconds));
+    if locks.iter().any(|lock| lock.granted && lock.seconds.is_none()) {
+        return None;
+    }
+    let mut ages_s = Vec::from_iter(locks.iter().filter_map(|lock| lock.seconds));
     for session in facts.sample.sessions.current().into_iter().flatten() {
         let Some(wait) = session.lock.as_ref().filter(|_| !session.is_sampler_of_pgwake()) else {
             continue;
@@ -53,10 +55,9 @@ fn locked_for_s(facts: Facts<'_>) -> Option<f64> {
             lock.pid.is_some_and(|pid| wait.by.contains(&pid))
                 || lock.prepared.is_some() && lock.prepared == wait.prepared
         };
-        waits_s.extend(wait.seconds.filter(|_| locks.iter().any(is_holder)));
+        ages_s.extend(wait.seconds.filter(|_| locks.iter().any(is_holder)));
     }
-    let of_transaction_s = locks.iter().filter_map(|lock| lock.seconds).reduce(f64::max);
-    Some(waits_s.into_iter().reduce(f64::max).or(of_transaction_s)?.max(watched_s))
+    Some(ages_s.into_iter().reduce(f64::max)?.max(watched_s))
 }
 
 fn find_lock(facts: Facts<'_>) -> Judged {
