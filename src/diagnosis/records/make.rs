@@ -14,7 +14,7 @@ use crate::diagnosis::leases::standing::LeaseJudge;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::deaths::{death_share, failed_runs_in_a_row, spread_deaths};
 use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S};
-use crate::model::{Deaths, Lease, Pace, Proof, QueuePace};
+use crate::model::{ByType, Deaths, Lease, Pace, Proof, QueuePace};
 
 pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
     let Queues { served, why_unread, all: queues } = Queues::find(facts);
@@ -69,7 +69,8 @@ pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
     Records {
         types: of_types(facts, &waits, &long_runs),
         why_unread: why_unread.filter(|_| is_any_late),
-        may_lack_queues: is_any_late && ready.is_some_and(|ready| ready.more || ready.is_sampled()),
+        may_lack_queues: is_any_late && ready.is_some_and(|ready| ready.more || ready.is_cut),
+        may_lack_waits: is_any_late && ready.is_some_and(ByType::is_sampled),
         runs: if is_owed { runs::find(facts, &mut judge) } else { Vec::new() },
         has_several_queues: named_queues.len() > 1 || !facts.sample.activity.named_queues.is_empty(),
         obstacles: obstacles::find(facts),
@@ -228,7 +229,7 @@ fn worked_off_in_s(
     pace: &QueuePace,
     table: &WorkRecord,
 ) -> Option<f64> {
-    let jobs: u64 = queue.types.iter().map(|of| of.jobs).sum();
+    let jobs = queue.jobs();
     let own_s = pace.shrinks_by.map(|rate| jobs as f64 / rate);
     let in_table = facts.sample.counts.ready.current().copied().unwrap_or(u64::MAX);
     let is_only_backlog = jobs >= SMALLEST_BACKLOG && in_table < jobs + SMALLEST_BACKLOG;

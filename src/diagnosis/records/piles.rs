@@ -30,7 +30,7 @@ pub(super) fn of_table(facts: Facts<'_>, record: &WorkRecord) -> Pile {
 
 /// If no other queue has a backlog, the table's number goes the same way. That shows sooner than the queue's own pace.
 pub(super) fn of_queue(facts: Facts<'_>, record: &WorkRecord, queue: &Waiting<'_>, table: &Pile) -> Pile {
-    let jobs = queue.types.iter().map(|of| of.jobs).sum();
+    let jobs = queue.jobs();
     let rates = queue.pace.and_then(|pace| pace.rates);
     let is_overloaded = queue.pace.is_some_and(|pace| pace.is_overloaded)
         && record.oldest_due_s > Some(facts.shortest_patience(None));
@@ -38,9 +38,13 @@ pub(super) fn of_queue(facts: Facts<'_>, record: &WorkRecord, queue: &Waiting<'_
         let grows = if is_overloaded && !facts.trend.has_shrunk { Some(true) } else { table.grows };
         return Pile { jobs, rates, grows, ..table.clone() };
     }
+    let quality = match table.quality {
+        Quality::Exact => Quality::of_list(queue.left_out.is_none() && jobs > 0),
+        _ => Quality::Estimate,
+    };
     Pile {
         jobs,
-        quality: if table.quality == Quality::Exact { Quality::Exact } else { Quality::Estimate },
+        quality,
         age_quality: table.age_quality,
         rates,
         added: table.added,

@@ -18,9 +18,17 @@ pub(super) struct Queues<'a> {
 #[derive(Default)]
 pub(super) struct Waiting<'a> {
     pub types: Vec<&'a TypeCount>,
+    /// The ready jobs of types that are too many to list. `None` if they weren't counted.
+    pub left_out: Option<u64>,
     pub pace: Option<&'a QueuePace>,
     /// Of its record.
     pub place: Option<usize>,
+}
+
+impl Waiting<'_> {
+    pub(super) fn jobs(&self) -> u64 {
+        self.types.iter().map(|of| of.jobs).sum::<u64>() + self.left_out.unwrap_or(0)
+    }
 }
 
 impl<'a> Queues<'a> {
@@ -34,6 +42,11 @@ impl<'a> Queues<'a> {
         }
         for of in facts.ready_types() {
             all.entry(of.served_as(served).unwrap_or("")).or_default().types.push(of);
+        }
+        if let Some(ready) = facts.backlog.and_then(|backlog| backlog.ready.current()) {
+            for (name, queue) in &mut all {
+                queue.left_out = ready.left_out_of(served, name);
+            }
         }
         if served.is_table() {
             return Self { served, why_unread: None, all };

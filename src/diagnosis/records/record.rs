@@ -20,6 +20,8 @@ pub(crate) struct Records {
     /// Whether jobs are late, and so many are ready that some named queues may have no record.
     #[serde(skip)]
     pub may_lack_queues: bool,
+    /// Whether a job is late, and the oldest one of a listed queue may not have been read.
+    pub may_lack_waits: bool,
     /// Whether the table is known to have more than one named queue.
     #[serde(skip)]
     pub has_several_queues: bool,

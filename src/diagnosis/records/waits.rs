@@ -110,8 +110,10 @@ fn mark_leftovers(facts: Facts<'_>, queue: &Waiting<'_>, waits: &mut [Wait]) {
                 || pace.has_passed(facts.sample.taken_at - waited))
     };
     let jobs: u64 = waits.iter().filter(|wait| is_left_behind(wait)).map(|wait| wait.jobs).sum();
+    // The jobs of unlisted types may be as old.
+    let are_few = queue.left_out.is_some_and(|others| jobs + others <= MOST_LEFTOVERS as u64);
     for wait in waits {
-        wait.is_leftover = jobs <= MOST_LEFTOVERS as u64 && is_left_behind(wait);
+        wait.is_leftover = are_few && is_left_behind(wait);
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::verdict::Verdict;
 use crate::diagnosis::harm::Harm;
+use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::state::facts::Facts;
 
 /// The empty name stands for what no named queue covers.
@@ -31,8 +32,12 @@ impl ByQueue {
         let others = why_unknown.map_or(Verdict::Good, Verdict::Skipped);
         let mut listed = BTreeMap::from([(String::new(), Verdict::Good)]);
         if others != Verdict::Good {
-            listed
-                .extend(records.named_queues.iter().map(|it| (it.queue_name().to_owned(), Verdict::Good)));
+            for record in &records.named_queues {
+                let is_late = record.waits.iter().any(Wait::is_late);
+                if !records.may_lack_waits || is_late || record.has_seen_work() {
+                    listed.insert(record.queue_name().to_owned(), Verdict::Good);
+                }
+            }
         }
         for (name, verdict) in unharmed.into_iter().filter(|(_, verdict)| *verdict != Verdict::Good) {
             listed.insert(name.to_owned(), verdict);

@@ -75,7 +75,7 @@ impl NamedQueues {
         }
         for (name, _) in self.watched.extract_if(.., |name, _| !rows.contains_key(name.as_str())) {
             // Its last jobs have left.
-            if !ready.is_sampled() && !ready.more {
+            if !ready.more && !ready.lacks_named_queues() {
                 self.others.note(&name, read_at);
             }
         }
@@ -155,6 +155,11 @@ fn rows_by_queue<'a>(
             let first = if is_hidden { &mut rows.first_hidden_due } else { &mut rows.first_late_due };
             *first = first.iter().copied().chain(due).min();
         }
+    }
+    for (name, rows) in &mut all {
+        let left_out = ready.left_out_of(ways.workers_serve, name);
+        rows.ready += left_out.unwrap_or(0);
+        rows.is_estimate |= left_out.is_none();
     }
     for lease in sample.leases.value().into_iter().flatten() {
         all.entry(lease.served_as(ways.workers_serve).unwrap_or("")).or_default().leases.push(lease);

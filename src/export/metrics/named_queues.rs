@@ -37,16 +37,18 @@ pub(super) fn series<'a>(
     }
     let ready = ready_by_queue(sample);
     let by_type = sample.groups.by_type.get(&JobState::Ready).and_then(|it| it.current());
-    let is_whole = by_type.is_some_and(|all| !all.more && !all.is_sampled());
     let names = names_by_urgency(sample, alerts, &ready);
     let (exported, left_out) = names.split_at(names.len().min(MOST));
     for &name in exported {
-        let Some(own) = ready.get(name).copied().or(is_whole.then(Ready::default)) else { continue };
+        let Some(by_type) = by_type else { break };
+        let Some(unlisted) = by_type.left_out_of(sample.ways.workers_serve, name) else { continue };
+        let is_empty = !by_type.more && !by_type.lacks_named_queues() && unlisted == 0;
+        let Some(own) = ready.get(name).copied().or(is_empty.then(Ready::default)) else { continue };
         let labels = vec![sample.queue.as_str(), name];
         all.push(Series {
             name: "pgwake_named_queue_ready_jobs",
             labels: labels.clone(),
-            value: own.jobs as f64,
+            value: (own.jobs + unlisted) as f64,
         });
         all.push(Series {
             name: "pgwake_named_queue_oldest_ready_job_age_seconds",

@@ -1,5 +1,6 @@
 //! Jobs by type and by cause, the size of the table, and single jobs.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -101,9 +102,62 @@ pub struct ByType {
     /// Whether the smallest groups were left out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_cut: bool,
+    /// The jobs of those groups by their named queues, without paused ones. Empty if that isn't known for all of them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub left_out: BTreeMap<String, u64>,
 }
 
 impl ByType {
+    /// Up to this many named queues stay apart in a list that's cut.
+    pub(crate) const MOST_NAMED_QUEUES: usize = 200;
+
+    /// Notes jobs whose types aren't listed.
+    pub(crate) fn leave_out(&mut self, named_queue: Option<&str>, jobs: u64) {
+        match named_queue {
+            Some(name) if !self.lacks_named_queues() => {
+                *self.left_out.entry(name.to_owned()).or_default() += jobs
+            }
+            _ => self.left_out.clear(),
+        }
+        self.is_cut = true;
+    }
+
+    /// Keeps the first types, and of each named queue the one that has waited longest.
+    pub(crate) fn keep_first(&mut self, most: usize) {
+        let mut longest: BTreeMap<&str, usize> = BTreeMap::new();
+        for (place, of) in self.types.iter().enumerate() {
+            let Some(name) = of.named_queue.as_deref().filter(|_| of.edge.is_some()) else { continue };
+            if longest.len() < Self::MOST_NAMED_QUEUES || longest.contains_key(name) {
+                let first = longest.entry(name).or_insert(place);
+                if of.edge.partial_cmp(&self.types[*first].edge) == Some(Ordering::Greater) {
+                    *first = place;
+                }
+            }
+        }
+        let kept = Vec::from_iter(longest.into_values());
+        for (place, of) in std::mem::take(&mut self.types).into_iter().enumerate() {
+            if place < most || kept.contains(&place) {
+                self.types.push(of);
+            } else {
+                self.leave_out(of.named_queue.as_deref(), of.jobs);
+            }
+        }
+    }
+
+    /// Whether jobs were left out that may belong to any named queue.
+    pub(crate) fn lacks_named_queues(&self) -> bool {
+        self.is_cut && self.left_out.is_empty()
+    }
+
+    /// The jobs of a named queue that none of its listed types has. `None` if that isn't known.
+    pub(crate) fn left_out_of(&self, served: Served, name: &str) -> Option<u64> {
+        match served {
+            Served::Queue if self.lacks_named_queues() => None,
+            Served::Queue => Some(self.left_out.get(name).copied().unwrap_or(0)),
+            Served::Table | Served::Type => Some(0),
+        }
+    }
+
     /// Whether a type that isn't listed may still have jobs.
     pub(crate) fn may_miss_types(&self) -> bool {
         self.is_cut || self.is_sampled()

@@ -94,11 +94,13 @@ select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512)
        g.first_page, g.last_page, g.clocks
 from (
   select *, dense_rank() over (partition by part, state order by type_jobs desc, kind, jobs * (kind is null)::int desc, held_by, start) as rank,
-         dense_rank() over (partition by part, state, is_paused order by type_due, kind) as rank_by_wait
+         dense_rank() over (partition by part, state, is_paused order by type_due, kind) as rank_by_wait,
+         dense_rank() over (partition by part, state, is_first order by type_due, kind) as rank_of_queue
   from (
-    select *, (sum(jobs) over of_type)::int8 as type_jobs, min(first_due) over of_type as type_due
+    select *, (sum(jobs) over of_type)::int8 as type_jobs, min(first_due) over of_type as type_due,
+           kind = first_value(kind) over (partition by part, state, is_paused, queue order by first_due, kind) as is_first
     from (
-      select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+      select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type' when grouping(queue) = 0 then 'queue'
                   when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
              state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, is_at_limit, error,
              sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
@@ -109,9 +111,11 @@ from (
              array_agg(clock) filter (where clock is not null) as clocks
       from pgwake_groups
       group by grouping sets ((), (state, is_paused, is_given_up, has_failed, is_at_limit), (state, held_by), (state, is_paused, start),
-                              (state, is_paused, is_given_up, has_failed, is_at_limit, kind, error))
+                              (state, is_paused, is_given_up, has_failed, is_at_limit, kind, error),
+                              (state, is_paused, is_given_up, has_failed, is_at_limit, queue))
       having grouping(state) = 1 or state is not null
          and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+         and (grouping(queue) = 1 or state = 1 and queue is not null)
     ) g
     window of_type as (partition by part, state, kind)
   ) g
@@ -138,8 +142,9 @@ order by until nulls last, id limit $2::int8) l
     union all (select place from n where beat is not null order by beat limit 200)
     union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
 ) l on false
-where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'range' then 100000 else greatest($2::int8, 8) end
-   or g.part = 'type' and g.rank_by_wait <= 5;
+where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'queue' then 200 when 'range' then 100000 else greatest($2::int8, 8) end
+   or g.part = 'type' and g.rank_by_wait <= 5
+   or g.state = 1 and g.is_first and g.rank_of_queue <= 200;
 
 -- counts_from_marks: the same as counts
 

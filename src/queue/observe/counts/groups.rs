@@ -35,6 +35,8 @@ pub(crate) struct Class {
     pub state: JobState,
     /// `None` if types weren't read, and for the jobs of those that the statement has left out.
     pub kind: Option<Kind>,
+    /// The named queue of ready jobs whose types were left out, if it's known.
+    pub left_out_of: Option<String>,
     pub is_paused: bool,
     pub is_given_up: bool,
     /// Whether their last attempt has failed.
@@ -257,11 +259,16 @@ impl Queue {
             let took = Duration::try_from_secs_f64(times[1] - times[0]).unwrap_or_default();
             found.timings.push(Timing { states, took });
         }
-        let mut totals = Vec::new();
+        let (mut totals, mut of_queues) = (Vec::new(), Vec::new());
         let mut leases: Vec<(i64, Lease)> = Vec::new();
         for row in rows {
             match column::<Option<&str>>(row, "part")? {
                 Some("total") => totals.push(read_group(row, question, now)?),
+                Some("queue") => {
+                    let mut group = read_group(row, question, now)?;
+                    group.class.left_out_of = text_column(row, "type_queue")?.as_deref().map(clean);
+                    of_queues.push(group);
+                }
                 Some("type") => found.groups.push(read_group(row, question, now)?),
                 Some("holder") => found.holders.push(read_holder(row)?),
                 Some("range") => found.tallies.push(read_tally(row)?),
@@ -270,7 +277,7 @@ impl Queue {
             }
         }
         found.returned = found.groups.len() as u64;
-        for total in totals {
+        for total in of_queues.into_iter().chain(totals) {
             found.groups.extend(rest_of(total, &found.groups));
         }
         if question.leases.is_some() && self.inner.sql.leases.is_some() {
@@ -283,8 +290,13 @@ impl Queue {
 
 /// The jobs of a total that none of the listed groups has.
 fn rest_of(mut total: Group, listed: &[Group]) -> Option<Group> {
-    let flags = |class: &Class| Class { kind: None, ..*class };
-    for group in listed.iter().filter(|group| flags(&group.class) == flags(&total.class)) {
+    let flags = |class: &Class| Class { kind: None, left_out_of: None, ..*class };
+    let queue = total.class.left_out_of.clone();
+    for group in listed {
+        let is_of_queue = group.class.kind.as_ref().is_some_and(|kind| kind.queue == queue);
+        if flags(&group.class) != flags(&total.class) || queue.is_some() && !is_of_queue {
+            continue;
+        }
         total.jobs = total.jobs.saturating_sub(group.jobs);
         total.bytes = total.bytes.saturating_sub(group.bytes);
         total.subcounts.subtract(group.subcounts);
@@ -320,6 +332,7 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
     let class = Class {
         state: read_state(row)?,
         kind,
+        left_out_of: None,
         is_paused: flag(row, "is_paused")?,
         is_given_up: flag(row, "is_given_up")?,
         has_failed: flag(row, "has_failed")?,

@@ -32,7 +32,7 @@ pub(crate) fn sum_by_type(shares: &[Share<'_>]) -> ByType {
         found.seen += share.jobs;
         let Some(class) = share.groups.first().map(|group| &group.class) else { continue };
         let Some(Kind { key, name, queue }) = &class.kind else {
-            found.is_cut = true;
+            found.leave_out(class.left_out_of.as_deref(), if class.is_paused { 0 } else { share.jobs });
             continue;
         };
         let sum = by_key.entry(key).or_insert_with(|| TypeCount {

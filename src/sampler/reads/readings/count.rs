@@ -22,6 +22,7 @@ impl Count {
         let class = Class {
             state,
             kind: None,
+            left_out_of: None,
             is_paused: false,
             is_given_up: false,
             has_failed: false,

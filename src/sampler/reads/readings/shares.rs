@@ -199,6 +199,7 @@ mod tests {
             class: Class {
                 state: JobState::Failed,
                 kind,
+                left_out_of: None,
                 is_paused: false,
                 is_given_up: false,
                 has_failed: true,

@@ -61,9 +61,8 @@ impl State {
             Err(why) => return Reading::unknown(why),
         };
         let mut sums = sum_by_type(&division.shares);
-        if !count.has_types() && sums.types.len() > MOST_SAMPLED_TYPES {
-            sums.types.truncate(MOST_SAMPLED_TYPES);
-            sums.is_cut = true;
+        if !count.has_types() {
+            sums.keep_first(MOST_SAMPLED_TYPES);
         }
         let is_exact = division.shares.iter().all(|share| share.quality == Quality::Exact);
         let more = division.is_partial || count.quality == Quality::AtLeast || !is_exact;

@@ -1,5 +1,6 @@
 //! Tables with more types, retries or failures than a list has room for.
 
+use crate::exporter::{Exporter, value};
 use crate::program::Ran;
 use crate::support::sized_table::Table;
 
@@ -66,4 +67,39 @@ async fn jobs_that_back_off_are_found_behind_many_scheduled_ones() {
         .await;
     let ran = check(&table, "");
     assert!(ran.code > 0 && ran.out.contains("bad gateway"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn each_stopped_named_queue_pages_with_all_its_jobs_among_2000_types() {
+    let table = Table::of("oban").await;
+    table.add("done", 1, "'mail'").await;
+    add_types(&table, 2_000, "available", "1 min").await;
+    table
+        .sql(
+            "update oban_jobs set queue = 'q' || substr(worker, 10)::int % 3, scheduled_at = scheduled_at - interval '50 min'
+             where state = 'available';
+             insert into oban_jobs (queue, worker, scheduled_at) values ('well', 'zz', now())",
+        )
+        .await;
+    let of = |name: &str| format!(r#"queue="oban",named_queue="{name}""#);
+    let very_late = |page: &str, name: &str| {
+        value(
+            page,
+            &format!(
+                r#"pgwake_named_queue_alert_firing{{{},alert="very-late",level="critical"}}"#,
+                of(name)
+            ),
+        )
+    };
+    let exporter = Exporter::start(table.db.conninfo(), &[]);
+    let all_fire = |page: &str| ["q0", "q1", "q2"].iter().all(|name| very_late(page, name) == Some(1.0));
+    let page = exporter.until("three pages", all_fire).await;
+    for (name, jobs) in [("q0", 666.0), ("q1", 667.0), ("q2", 667.0), ("well", 1.0)] {
+        assert_eq!(
+            value(&page, &format!("pgwake_named_queue_ready_jobs{{{}}}", of(name))),
+            Some(jobs),
+            "{page}"
+        );
+    }
+    assert_ne!(very_late(&page, "well"), Some(1.0));
 }

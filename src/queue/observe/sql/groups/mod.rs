@@ -4,7 +4,7 @@ mod branch;
 
 use self::branch::{Branch, Member};
 use super::limits_of_type;
-use crate::model::JobState;
+use crate::model::{ByType, JobState, Served};
 use crate::queue::observe::counts::question::{Detail, LeaseLimits, Question, Rows, Wanted};
 use crate::queue::observe::counts::subcounts::SUBCOUNTS;
 use crate::queue::plans::MissingFigures;
@@ -30,6 +30,36 @@ const MOST_ERRORS: u32 = 12_000;
 const MOST_RANGES: u32 = 100_000;
 /// Of the types that have the same limits, those with the longest waits are returned, too.
 const LONGEST_WAITS: u32 = 5;
+
+/// The pieces that keep named queues apart where types are left out. Each queue gets its number of ready jobs, and the type
+/// that has waited longest.
+#[derive(Default)]
+struct OfNamedQueues {
+    part: &'static str,
+    set: &'static str,
+    is_wanted: String,
+    most: String,
+    first: &'static str,
+    rank: &'static str,
+    is_first: String,
+}
+
+impl OfNamedQueues {
+    fn new() -> Self {
+        let (ready, most) = (JobState::Ready as usize, ByType::MOST_NAMED_QUEUES);
+        Self {
+            part: " when grouping(queue) = 0 then 'queue'",
+            set: ",\n                              (state, is_paused, is_given_up, has_failed, is_at_limit, queue)",
+            is_wanted: format!(
+                "\n         and (grouping(queue) = 1 or state = {ready} and queue is not null)"
+            ),
+            most: format!(" when 'queue' then {most}"),
+            first: ",\n           kind = first_value(kind) over (partition by part, state, is_paused, queue order by first_due, kind) as is_first",
+            rank: ",\n         dense_rank() over (partition by part, state, is_first order by type_due, kind) as rank_of_queue",
+            is_first: format!("\n   or g.state = {ready} and g.is_first and g.rank_of_queue <= {most}"),
+        }
+    }
+}
 
 /// A statement, and the states that each of its branches reads.
 #[derive(Debug)]
@@ -70,8 +100,23 @@ impl LibraryBuilder<'_> {
             subcounts.push(format!("g.{key}"));
             subcount_sums.push(format!("sum({key})::int8 as {key}"));
         }
+        let has_types_in_queues = self.description.habits.workers_serve == Served::Queue
+            && self.l.job.kind.is_some()
+            && self.l.job.kind != self.l.job.queue;
+        let named = if has_types_in_queues && !has_errors {
+            OfNamedQueues::new()
+        } else {
+            OfNamedQueues::default()
+        };
         let sql = fill!(
             "statement.sql",
+            queue_part = named.part,
+            queue_set = named.set,
+            is_queue_wanted = named.is_wanted,
+            most_queues = named.most,
+            first_of_queue = named.first,
+            rank_of_queue = named.rank,
+            is_first_of_queue = named.is_first,
             subcounts = subcounts.join(", "),
             subcount_sums = subcount_sums.join(", "),
             branches = selects.join("\nunion all\n"),
