@@ -63,6 +63,9 @@ fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
     if job.is_halted {
         return Some(judge_halted(job, missed.len() as u64));
     }
+    if job.is_switched_off {
+        return Some(judge_switched_off(job, missed.len() as u64));
+    }
     let mut late = age((facts.sample.taken_at - job.next_run?).as_seconds_f64().floor());
     if job.leeway_s.is_some() && job.last_run.is_none() {
         // Nothing shows its zone, so that's the latest turn of any.
@@ -80,22 +83,33 @@ fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
     if let Some(schedule) = &job.schedule {
         detail += &format!(" · its schedule is {schedule}");
     }
-    if missed.len() > 1 {
-        detail += &format!(" · and {}", counted(missed.len() as u64 - 1, "other recurring job"));
-    }
+    detail += &about_others(missed.len() as u64);
     let culprit = Culprit::Type(job.job_type.as_ref().unwrap_or(&job.name).clone());
     Some(Judged::bad(late).blaming([culprit]).because(detail))
 }
 
 fn judge_halted(job: &Recurring, all: u64) -> Judged {
     let name = job.job_type.as_ref().unwrap_or(&job.name);
-    let mut detail = format!("{name} won't run again until it's retried");
-    if all > 1 {
-        detail += &format!(" · and {}", counted(all - 1, "other recurring job"));
-    }
+    let detail = format!("{name} won't run again until it's retried{}", about_others(all));
     let set = JobMatch { job_type: job.job_type.clone(), ..JobMatch::in_state(JobState::Failed) };
+    has_stopped(job, all).because(detail).about(set)
+}
+
+fn judge_switched_off(job: &Recurring, all: u64) -> Judged {
+    has_stopped(job, all).because(format!(
+        "an error has switched {} off · it won't run until the application registers it again{}",
+        job.name,
+        about_others(all)
+    ))
+}
+
+fn has_stopped(job: &Recurring, all: u64) -> Judged {
     let judged = Judged { title: Some("a recurring job has stopped"), ..Judged::bad(counted(all, "job")) };
-    judged.blaming([Culprit::Type(name.clone())]).because(detail).about(set)
+    judged.blaming([Culprit::Type(job.job_type.as_ref().unwrap_or(&job.name).clone())])
+}
+
+fn about_others(all: u64) -> String {
+    if all > 1 { format!(" · and {}", counted(all - 1, "other recurring job")) } else { String::new() }
 }
 
 fn rows(_: Facts<'_>, row: Summary) -> Vec<Summary> {
@@ -132,8 +146,9 @@ fn judge_expectations(facts: Facts<'_>) -> Judged {
 fn began(clues: Clues<'_>) -> Option<Since> {
     let Some(first) = silences(clues.facts).into_iter().find(|of| of.seconds.is_some()) else {
         let job = missed(clues.facts).into_iter().next()?;
+        let now = clues.facts.sample.taken_at;
         return Some(Since {
-            at: job.next_run?.min(clues.facts.sample.taken_at),
+            at: job.next_run.filter(|due| *due < now || !job.is_switched_off)?.min(now),
             or_earlier: job.last_run.is_none(),
         });
     };

@@ -71,6 +71,9 @@ impl Schedule {
 
     /// `in 4m`, `~in 4m` or `overdue 3d`.
     pub(crate) fn next(&self, now: DateTime<Utc>) -> String {
+        if self.job.is_switched_off {
+            return "switched off".to_owned();
+        }
         let Some(due) = self.job.next_run else { return UNKNOWN.to_owned() };
         let mark = if self.job.is_next_run_estimated() { "~" } else { "" };
         let left_s = (due - now).as_seconds_f64();

@@ -191,6 +191,7 @@ impl Known {
             leeway_s: turn.and_then(|turn| turn.leeway_s),
             lacks_scheduler: row.lacks_scheduler,
             is_halted: row.is_halted,
+            is_switched_off: row.is_switched_off,
             job_type: None,
         }
     }

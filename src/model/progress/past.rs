@@ -122,6 +122,9 @@ pub struct Recurring {
     /// Whether it has failed, and never runs again by itself.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_halted: bool,
+    /// Whether an error has made the library stop creating its jobs, so that there's none to retry.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_switched_off: bool,
 }
 
 text_enum! {

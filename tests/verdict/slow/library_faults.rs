@@ -22,11 +22,11 @@ fn has_finding(status: &Value, name: &str) -> bool {
 
 #[tokio::test]
 async fn a_recurring_job_of_hangfire_that_an_error_has_switched_off_is_missing() {
-    let three_hours_ago = [
-        "(extract(epoch from now() - interval '3 h') * 1000)::bigint::text",
-        r#"to_char(now() - interval '3 h', 'YYYY-MM-DD"T"HH24:MI:SS.0000000"Z"')"#,
+    let last_runs = [
+        "(extract(epoch from now() - interval '60 h') * 1000)::bigint::text",
+        r#"to_char(now(), 'YYYY-MM-DD"T"HH24:MI:SS.0000000"Z"')"#,
     ];
-    for last_run in three_hours_ago {
+    for last_run in last_runs {
         let switched_off = format!(
             "{NO_HANGFIRE_JOBS}
              insert into hangfire.set (key, value, score) values ('recurring-jobs', 'purge', -1);
@@ -35,7 +35,7 @@ async fn a_recurring_job_of_hangfire_that_an_error_has_switched_off_is_missing()
                ('NextExecution', ''), ('Error', 'JobLoadException')) fields"
         );
         let scene = Scene::new(fixture("hangfire"), &switched_off).await;
-        scene.assert_verdict("no-success", &["purge was due 2h"]);
+        scene.assert_verdict("no-success", &["an error has switched purge off"]);
         assert_eq!(scene.status()["recurring"][0]["result"], "failed");
         sql(&scene.client, "update hangfire.hash set value = '' where field = 'Error'").await;
         scene.assert_calm();

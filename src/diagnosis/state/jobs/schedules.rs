@@ -43,6 +43,9 @@ fn timing_of(facts: Facts<'_>, job: &Recurring, all: &[Recurring]) -> Timing {
         return Timing::Paused;
     }
     let is_current = facts.sample.activity.recurring.is_current() || !job.is_stated;
+    if job.is_switched_off && facts.sample.activity.recurring.is_current() {
+        return Timing::Missed;
+    }
     let Some(due) = job.next_run.filter(|_| is_current) else { return Timing::Unknown };
     if job.is_halted {
         return Timing::Missed;
@@ -137,6 +140,13 @@ mod tests {
             timing(Recurring { is_stored: false, ..due_for(3 * DAY) }, due_for(3 * DAY)),
             Timing::Absent
         );
+    }
+
+    #[test]
+    fn a_job_that_is_switched_off_warns_whenever_its_turn_is() {
+        for job in [due_for(-5 * DAY), due_for(60 * DAY), Recurring::default()] {
+            assert_eq!(timing(Recurring { is_switched_off: true, ..job }, due_for(-5)), Timing::Missed);
+        }
     }
 
     #[test]

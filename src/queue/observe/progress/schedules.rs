@@ -38,6 +38,7 @@ pub(crate) struct StoredSchedule {
     /// Whether the library records its schedulers, and none is alive.
     pub lacks_scheduler: bool,
     pub is_halted: bool,
+    pub is_switched_off: bool,
 }
 
 /// Where to look for the schedules that only their jobs tell of.
@@ -104,6 +105,7 @@ impl Queue {
                 job: column(&row, "job")?,
                 lacks_scheduler: column(&row, "lacks_scheduler")?,
                 is_halted: recurring.only_halted,
+                is_switched_off: column(&row, "is_off")?,
             });
         }
         Ok(Some(all))
