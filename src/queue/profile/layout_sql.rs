@@ -476,6 +476,7 @@ impl<'a> LayoutSql<'a> {
             expiries: whole(Role::Expiries),
             created_at: self.time(Role::CreatedAt),
             started_at,
+            running_since: self.time(Role::StartedAt).and(self.time(Role::LockedAt)),
             updated_at: self.time(Role::UpdatedAt),
             heartbeat_at: self.time(Role::HeartbeatAt),
             finished_at: first_set(ends),

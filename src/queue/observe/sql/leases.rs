@@ -76,7 +76,7 @@ impl LibraryBuilder<'_> {
             attempts = Self::whole(job.attempts.as_ref()),
             most = Self::whole(job.max_attempts.as_ref()),
             queue = self.queue_of_kind(),
-            started = self.finite(self.run_start()),
+            started = self.finite(self.run_start().as_ref()),
             expiries = Self::whole(job.expiries.as_ref()),
             hint = self.start_hint(),
             timeout = job.timeout.as_deref().unwrap_or("null"),
@@ -87,8 +87,12 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    pub(super) fn run_start(&self) -> Option<&String> {
-        self.l.job.started_at.as_ref().or(self.l.job.running_since.as_ref())
+    /// A lease begins when it was taken, even if its job hasn't started.
+    pub(super) fn run_start(&self) -> Option<String> {
+        match (&self.l.job.started_at, &self.l.job.running_since) {
+            (Some(started), Some(taken)) => Some(format!("coalesce({started}, {taken})")),
+            (started, taken) => started.clone().or_else(|| taken.clone()),
+        }
     }
 
     fn due_of_run(&self) -> String {
@@ -108,7 +112,7 @@ impl LibraryBuilder<'_> {
         {
             times.push(due);
         }
-        let mut applies = format!("({}) is null", self.run_start().cloned().unwrap_or_else(no_time));
+        let mut applies = format!("({}) is null", self.run_start().unwrap_or_else(no_time));
         if times.is_empty() {
             // The creation says nothing about a later attempt.
             applies += &format!(" and coalesce({}, 0) <= 1", Self::whole(job.attempts.as_ref()));

@@ -80,7 +80,7 @@ impl LibraryBuilder<'_> {
             finished = self.end_on_page(),
             until = self.finite(Some(&self.l.lease.until)),
             run_at = self.finite(Some(&j.run_at)),
-            started = self.finite(self.run_start())
+            started = self.finite(self.run_start().as_ref())
         )
     }
 

@@ -409,7 +409,9 @@ impl Branch<'_> {
             levels.add_value("until", &until);
             add_first(levels, "first_expiry", "r.until");
         }
-        if let Some(started) = builder.run_start().and_then(|start| of_running(start, Detail::Types)) {
+        if let Some(started) =
+            builder.run_start().as_ref().and_then(|start| of_running(start, Detail::Types))
+        {
             levels.add_value("started", &started);
             add_first(levels, "first_start", "r.started");
         }
