@@ -9,7 +9,7 @@ use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
 use crate::sampler::Setup;
 use crate::sampler::unknown_tables::{Guessed, find_tables, guess_tables};
-use crate::text::{clean, did_you_mean, quote_shell};
+use crate::text::{clean, did_you_mean, list_names, quote_shell};
 
 /// Number of tables that get a line of their own.
 const NAMED: usize = 5;
@@ -170,7 +170,6 @@ async fn describe_nothing(
 
 /// Names the queues that exist, if `--queue` names none of them.
 async fn describe_wrong_name(connect: &Connect, session: &Session, found: &Candidates) -> Option<Failure> {
-    const NAMED: usize = 20;
     let wanted = connect.queue.as_deref()?;
     let known = queue::open_all(session, &super::known_profiles(&settings::load(connect).ok()?).ok()?)
         .await
@@ -180,11 +179,9 @@ async fn describe_wrong_name(connect: &Connect, session: &Session, found: &Candi
     if names.is_empty() || names.contains(&wanted) {
         return None;
     }
-    let more = if names.len() > NAMED { ", and more" } else { "" };
-    let (listed, near) = (names[..names.len().min(NAMED)].join(", "), did_you_mean(wanted, names.clone()));
-    let mut failure = Failure::failed(clean(&format!(
-        "found no job queue {wanted}; this database has {listed}{more}{near}"
-    )));
+    let (listed, near) = (list_names(&names), did_you_mean(wanted, names.clone()));
+    let mut failure =
+        Failure::failed(clean(&format!("found no job queue {wanted}; this database has {listed}{near}")));
     if near.is_empty() {
         let name = quote_shell(&clean(wanted));
         failure.notes.push(format!(
@@ -192,6 +189,21 @@ async fn describe_wrong_name(connect: &Connect, session: &Session, found: &Candi
         ));
     }
     Some(failure)
+}
+
+/// Names the queues that have tables of their own, and the tables that look like queues.
+pub(super) async fn name_queues(connect: &Connect, setup: &Setup) -> Option<String> {
+    let session = self::connect(&setup.conninfo, setup.sampling.probe_timeout).await.ok()?;
+    let profiles = super::known_profiles(&settings::load(connect).ok()?).ok()?;
+    let known = queue::open_all(&session, &profiles).await.ok()?;
+    let mut text =
+        format!("this database has {}", list_names(&Vec::from_iter(known.iter().map(Queue::name))));
+    if let Ok(found) = find_tables(&session, &known, &profiles).await {
+        for table in found.sure().take(NAMED).map(Draft::table) {
+            text += &format!("; {table} looks like a queue, and takes --table {}", quote_shell(&table));
+        }
+    }
+    Some(clean(&text))
 }
 
 async fn other_databases(session: &Session) -> Result<Vec<String>, Error> {

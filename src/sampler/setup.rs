@@ -20,6 +20,8 @@ pub struct Setup {
     pub read_only: Option<String>,
     /// Replaces `profiles`, if a person may change them while pgwake runs.
     pub live_profiles: Option<watch::Receiver<Vec<Profile>>>,
+    /// A list leaves out times whose zone is contradicted. A verdict needs them as lower bounds.
+    pub is_for_list: bool,
 }
 
 impl Setup {
@@ -27,6 +29,15 @@ impl Setup {
     pub fn new(conninfo: Conninfo) -> Self {
         let (sampling, thresholds) = (Sampling::default(), Thresholds::default());
         let (profiles, limits) = (Vec::new(), Vec::new());
-        Self { conninfo, profiles, sampling, thresholds, limits, read_only: None, live_profiles: None }
+        Self {
+            conninfo,
+            profiles,
+            sampling,
+            thresholds,
+            limits,
+            read_only: None,
+            live_profiles: None,
+            is_for_list: false,
+        }
     }
 }

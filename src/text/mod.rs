@@ -41,6 +41,13 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
     most_similar(word, known).map(|meant| format!("; did you mean {meant}?")).unwrap_or_default()
 }
 
+/// `a, b, c`. A long list ends with `and more`.
+pub(crate) fn list_names(names: &[&str]) -> String {
+    const MOST: usize = 20;
+    let more = if names.len() > MOST { ", and more" } else { "" };
+    names[..names.len().min(MOST)].join(", ") + more
+}
+
 pub(crate) fn most_similar<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.replace('-', "_").to_lowercase();
     known

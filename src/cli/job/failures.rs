@@ -36,6 +36,7 @@ const MOST_READ: usize = 10_000;
 pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
     let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
     setup.sampling.be_patient();
+    setup.is_for_list = true;
     let settings = setup.conninfo.settings().to_vec();
     let mut sampler = Box::new(SlowSampler::new(setup.clone()));
     let mut backlogs = match sampler.pass().await {

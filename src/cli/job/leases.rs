@@ -24,6 +24,7 @@ pub struct LeasesArgs {
 pub(in crate::cli) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome {
     let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
     setup.sampling.be_patient();
+    setup.is_for_list = true;
     let limit = setup.sampling.leases.unsigned_abs();
     let mut sampler = match connect_sampler(setup.clone()).await {
         Ok(sampler) => sampler,

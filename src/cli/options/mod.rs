@@ -104,7 +104,9 @@ impl Options {
 
     /// Everything that a watch of the chosen database takes.
     pub(super) fn watch_setup(&self) -> Result<sampler::Setup, Failure> {
-        Ok(self.watch_setup_of(self.profiles()?, self.conninfo()?))
+        let profiles = self.profiles()?;
+        let limits = profiles::limits_for(&self.config, &profiles)?;
+        Ok(sampler::Setup { limits, ..self.watch_setup_of(profiles, self.conninfo()?) })
     }
 
     pub(super) fn watch_setup_of(&self, profiles: Vec<Profile>, conninfo: Conninfo) -> sampler::Setup {

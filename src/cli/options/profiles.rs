@@ -3,6 +3,7 @@
 use super::Options;
 use super::settings::{self, LoadedSettings};
 use crate::cli::{Failure, Outcome};
+use crate::model::Limits;
 use crate::queue;
 use crate::queue::profile::{Profile, builtin_where};
 
@@ -33,6 +34,7 @@ pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
         let related = with_saved(builtin_where(is_related), &saved);
         queue::profile::add_older_releases(&mut found, &related);
     }
+    let limits = &spelled_like(limits, found.iter().chain(&saved));
     set_rescue_times(&mut found, limits)?;
     set_zones(&mut found, limits)?;
     if let Some(queue) = &connect.queue {
@@ -99,16 +101,35 @@ fn with_saved(mut known: Vec<Profile>, saved: &[Profile]) -> Vec<Profile> {
 }
 
 /// Profiles that may not be used at all, so that a setting that doesn't fit one is no error.
-fn with_limits(mut profiles: Vec<Profile>, limits: &[crate::model::Limits]) -> Vec<Profile> {
-    for limits in limits.chunks(1) {
+fn with_limits(mut profiles: Vec<Profile>, limits: &[Limits]) -> Vec<Profile> {
+    for limits in spelled_like(limits, &profiles).chunks(1) {
         let _ = set_rescue_times(&mut profiles, limits);
         let _ = set_zones(&mut profiles, limits);
     }
     profiles
 }
 
+fn spelled_like<'a>(limits: &[Limits], profiles: impl IntoIterator<Item = &'a Profile>) -> Vec<Limits> {
+    Limits::spelled_like(limits, &Vec::from_iter(profiles.into_iter().map(Profile::usual_name)))
+}
+
+/// Leaves out the sections of saved profiles that weren't chosen, or a queue whose name differs only in case would get them.
+pub(super) fn limits_for(config: &LoadedSettings, chosen: &[Profile]) -> Result<Vec<Limits>, Failure> {
+    let mut limits = config.settings.limits.clone();
+    if limits.is_empty() {
+        return Ok(limits);
+    }
+    let saved = saved_profiles(config)?;
+    limits.retain(|own| {
+        let is_named = |profile: &Profile| own.is_for_queue(&profile.name);
+        let has_twin = |profile: &Profile| profile.name.to_lowercase() == own.queue.to_lowercase();
+        !saved.iter().any(is_named) || chosen.iter().any(is_named) || !chosen.iter().any(has_twin)
+    });
+    Ok(limits)
+}
+
 /// Applies `rescue_after` from the configuration file.
-fn set_rescue_times(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
+fn set_rescue_times(profiles: &mut [Profile], limits: &[Limits]) -> Outcome {
     for limits in limits {
         let Some(seconds) = limits.rescue_after_s else { continue };
         let of_queue = profiles.iter_mut().filter(|profile| profile.usual_name() == limits.queue);
@@ -124,10 +145,10 @@ fn set_rescue_times(profiles: &mut [Profile], limits: &[crate::model::Limits]) -
 }
 
 /// Applies `zone` from the configuration file.
-fn set_zones(profiles: &mut [Profile], limits: &[crate::model::Limits]) -> Outcome {
+fn set_zones(profiles: &mut [Profile], limits: &[Limits]) -> Outcome {
     for limits in limits {
         let Some(zone) = &limits.zone else { continue };
-        for profile in profiles.iter_mut().filter(|profile| profile.usual_name() == limits.queue) {
+        for profile in profiles.iter_mut().filter(|profile| limits.is_for_queue(profile.usual_name())) {
             if !profile.configure_zone(zone) {
                 return Err(Failure::usage(format!(
                     "limits.{}.zone: this queue's times don't depend on a zone; remove the key",

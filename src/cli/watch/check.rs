@@ -6,6 +6,7 @@ use clap::Args;
 use tokio::time::timeout;
 
 use super::look::Look;
+use super::start::prefer_table;
 use super::state::State;
 use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
 use crate::cli::options::database_url;
@@ -74,16 +75,18 @@ async fn check_queues(
     raise_cap(&mut setup.sampling, args);
     setup.sampling.longest_sweep = Some(args.timeout.mul_f64(SHARE_FOR_PAGES));
     let sampler = match open_sampler(&setup).await {
-        Ok(sampler) => sampler,
+        Ok(sampler) => prefer_table(sampler).await,
         Err(failure) => return Err(first_contact::explain(connect, failure).await),
     };
     print_warnings(&sampler.unopened());
     *unlisted = sampler.server().unlisted;
-    let unread = sampler.server().describe_unread();
+    let mut unread = sampler.server().describe_unread();
     let mut look = Look::new(sampler, State::quiet(options.settings()));
     let rest = Box::pin(look.until_known(Depth::Findings, deadline));
-    let left = deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
-    let is_complete = timeout(left.mul_f64(SHARE_FOR_RATES), rest).await.ok().transpose()?.is_some();
+    let left =
+        || deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
+    let is_complete = timeout(left().mul_f64(SHARE_FOR_RATES), rest).await.ok().transpose()?.is_some();
+    unread.extend(timeout(left() / 2, look.other_names(connect)).await.ok().flatten());
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
     let watch = look.state.watch();
     let (level, text) = check_listed(&watch.samples(), unread, &watch, &ranges);

@@ -4,14 +4,13 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::start::{Start, Waits};
+use super::start::{Start, Waits, prefer_table};
 use super::state::State;
-use crate::cli::{Failure, Options, print_warnings};
+use crate::cli::{Connect, Failure, Options, first_contact};
 use crate::diagnosis::{Level, QueueWatch, Watch};
-use crate::model::{Event, ListenState, Reading, Sample, Sink, Trouble};
-use crate::queue::{self, Queue};
-use crate::sampler::{Depth, Progress, Runner, Sampler};
-use crate::text::clean;
+use crate::model::{Event, ListenState, Sample, Sink};
+use crate::queue;
+use crate::sampler::{Depth, Progress, Runner, Sampler, Setup};
 
 /// It takes two intervals to detect that jobs arrive without wake-ups.
 const PASSES_FOR_RATES: u32 = 3;
@@ -36,11 +35,28 @@ impl Look {
 
     /// Connects, and reads all figures. Falls back on guessed tables.
     pub(in crate::cli) async fn in_full(options: &Options, waits: Waits) -> Result<Self, Failure> {
-        let started =
-            Start { waits, guesses: true }.connect(&options.connect, options.watch_setup()?).await?;
-        let mut look = Self::new(started.sampler, State::logging(options.settings()));
+        let setup = Setup { is_for_list: true, ..options.watch_setup()? };
+        Self::read_all(options, connect(options, setup, waits).await?).await
+    }
+
+    /// Like [`Look::in_full`], but chooses and reads its queues as `check` does.
+    pub(super) async fn for_status(options: &Options, waits: Waits) -> Result<Self, Failure> {
+        let sampler = connect(options, options.watch_setup()?, waits).await?;
+        Self::read_all(options, prefer_table(sampler).await).await
+    }
+
+    async fn read_all(options: &Options, sampler: Sampler) -> Result<Self, Failure> {
+        let mut look = Self::new(sampler, State::logging(options.settings()));
         look.until_known(Depth::All, None).await?;
         Ok(look)
+    }
+
+    /// Says which other queues the database has, if `--queue` names none.
+    pub(super) async fn other_names(&self, connect: &Connect) -> Option<String> {
+        if self.state.watch().newest().all(|sample| sample.ways.name_doubt.is_none()) {
+            return None;
+        }
+        Box::pin(first_contact::name_queues(connect, self.runner.sampler.setup())).await
     }
 
     /// Like [`Look::in_full`], but reads every finished job. `show` gets the rows that were read, and about how many there are.
@@ -50,6 +66,7 @@ impl Look {
     ) -> Result<Self, Failure> {
         let mut setup = options.watch_setup()?;
         setup.sampling.be_patient();
+        setup.is_for_list = true;
         let mut started =
             Start { waits: Waits::Never, guesses: true }.connect(&options.connect, setup).await?;
         started.sampler.read_whole_past();
@@ -79,25 +96,7 @@ impl Look {
             is_late && progress.passes > 1 || knows_enough(&self.state.watch(), depth, progress)
         };
         self.runner.look(depth, is_enough).await?;
-        print_warnings(self.doubt_about_name().as_slice());
         self.check_zones(deadline).await
-    }
-
-    /// A library's own queue exists only in the rows of its jobs, so a misspelt name looks like an empty queue.
-    fn doubt_about_name(&self) -> Option<String> {
-        let filter_of = |queue: &'_ Queue| {
-            let name = queue.profile().only_queue.clone()?;
-            let has_own_table = queue.name().ends_with(&format!(":{name}"));
-            (!has_own_table).then_some(name)
-        };
-        let name = self.runner.sampler.queues().iter().find_map(filter_of)?;
-        let is_zero = |count: &Reading<u64>| {
-            count.current() == Some(&0) || matches!(count.trouble(), Some(Trouble::NotApplicable(_)))
-        };
-        let has_no_jobs =
-            |Sample { counts, .. }: &Sample| counts.open() == Some(0) && is_zero(&counts.failed);
-        let doubt = || format!("found no unfinished job in the queue {}; check the name", clean(&name));
-        self.state.watch().newest().all(has_no_jobs).then(doubt)
     }
 
     /// Jobs that are read in the wrong time zone look hours late. Only rows that arrive can show that.
@@ -134,6 +133,11 @@ impl Look {
         samples.sort_by_cached_key(|sample| Reverse(watch.diagnose(sample).level));
         samples.iter().map(|sample| sample.queue.clone()).collect()
     }
+}
+
+async fn connect(options: &Options, setup: Setup, waits: Waits) -> Result<Sampler, Failure> {
+    let start = Start { waits, guesses: true };
+    Ok(Box::pin(start.connect(&options.connect, setup)).await?.sampler)
 }
 
 fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {

@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::look::Look;
-use super::start::{Start, Waits};
+use super::start::{Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
 use crate::cli::options::settings;
@@ -107,14 +107,14 @@ pub(in crate::cli) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome
     let setup = options.watch_setup()?;
     let state = State::logging(options.settings());
     if args.once {
-        let mut look = Look::new(open_sampler(&setup).await?, state.clone());
+        let mut look = Look::new(prefer_table(open_sampler(&setup).await?).await, state.clone());
         Box::pin(look.until_known(Depth::All, None)).await?;
         return print(&state.text());
     }
     let sample = async || {
         let started =
             Start { waits: Waits::Always, guesses: false }.connect(connect, setup.clone()).await?;
-        Runner::start(started.sampler, state.clone()).run_unsteered().await;
+        Runner::start(prefer_table(started.sampler).await, state.clone()).run_unsteered().await;
         Ok(())
     };
     serve(args, state.clone(), sample).await

@@ -92,3 +92,14 @@ impl Start {
         }
     }
 }
+
+/// For a verdict, `--queue` may name a table even beside a library, unless that has such a named queue.
+pub(super) async fn prefer_table(mut sampler: Sampler) -> Sampler {
+    let by_table = sampler.setup().profiles.iter().filter(|profile| profile.is_chosen_by_table());
+    let profiles = Vec::from_iter(by_table.cloned());
+    if profiles.is_empty() || !Box::pin(sampler.lacks_chosen_name()).await {
+        return sampler;
+    }
+    let setup = Setup { profiles, live_profiles: None, ..sampler.setup().clone() };
+    Box::pin(open_sampler(&setup)).await.unwrap_or(sampler)
+}

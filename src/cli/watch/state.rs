@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use crate::cli::print_err;
 use crate::config::Settings;
 use crate::diagnosis::Watch;
-use crate::model::{ErrorDetails, Event, Link, Sink};
+use crate::model::{ErrorDetails, Event, Link, Sample, Sink};
 
 pub(in crate::cli) struct State {
     watch: Mutex<Watch>,
@@ -46,6 +46,13 @@ impl State {
         self.watch.lock()
     }
 
+    fn log_name_doubt(&self, sample: &Sample) {
+        let had_doubt = self.watch().newest().any(|last| last.ways.name_doubt.is_some());
+        if let Some(why) = sample.ways.name_doubt.as_ref().filter(|_| !had_doubt) {
+            print_err(format_args!("pgwake: warning: {why}"));
+        }
+    }
+
     pub(super) fn mono(&self) -> Duration {
         self.start.elapsed()
     }
@@ -77,7 +84,12 @@ impl Sink for State {
                     print_err("pgwake: connected again");
                 }
             }
-            Event::Sample(_) => self.sampled.notify_waiters(),
+            Event::Sample(sample) => {
+                if self.logs {
+                    self.log_name_doubt(sample);
+                }
+                self.sampled.notify_waiters();
+            }
             _ => {}
         }
         self.watch().add(event, self.mono());

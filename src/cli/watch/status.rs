@@ -13,7 +13,9 @@ use super::start::Waits;
 use super::state::State;
 use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
 use crate::cli::signals::until_quit;
-use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_to_reader};
+use crate::cli::{
+    Connect, Failure, Options, Outcome, first_contact, print, print_to_reader, print_warnings,
+};
 use crate::diagnosis::{Level, Watch};
 use crate::export;
 use crate::export::report::{self, Report};
@@ -56,7 +58,8 @@ pub(in crate::cli) async fn run(connect: &Connect, args: StatusArgs) -> Outcome 
     sampling.interval = args.interval;
     sampling.slow_interval = sampling.slow_interval.max(args.interval);
     let waits = if args.watch { Waits::WhileBusy } else { Waits::Never };
-    let look = Box::pin(Look::in_full(&options, waits)).await?;
+    let look = Box::pin(Look::for_status(&options, waits)).await?;
+    print_warnings(look.other_names(connect).await.as_slice());
     if args.markdown {
         return Box::pin(print_report(&look)).await;
     }

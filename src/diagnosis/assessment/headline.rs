@@ -82,8 +82,8 @@ pub(super) fn diagnose(
     let facts = grounds.facts;
     let mut found = match worst_problem(grounds, ranked).or_else(|| withheld(facts)) {
         Some(mut problem) => {
-            // The failed read may have shown a worse problem, or the cause of this one.
-            if let Some(unseen) = health.reads.text() {
+            // A failed read or a wrong zone may hide a worse problem, or the cause of this one.
+            for unseen in health.reads.text().into_iter().chain(facts.sample.ways.zone_doubt.clone()) {
                 problem.detail += &format!(" · {unseen}");
                 problem.notes.push(unseen);
             }
@@ -101,6 +101,7 @@ pub(super) fn diagnose(
         found.detail += &format!(" · {assumption}");
         let ways = &facts.sample.ways;
         found.notes.extend(ways.ready_assumption.clone());
+        found.notes.extend(ways.name_assumption.clone());
         found.notes.extend(ways.zone_assumption.as_ref().map(|_| "time zone assumed".to_owned()));
     }
     let survey =

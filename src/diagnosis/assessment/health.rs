@@ -47,7 +47,7 @@ pub(crate) struct Health {
     pub awaits_a_start: bool,
     /// What a healthy line adds: the deaths of the last hour, and recurring jobs that have failed or are absent.
     pub remarks: Vec<String>,
-    /// What's only assumed: which rows wait, and the zone of their times. That holds for any verdict.
+    /// What's only assumed: which rows wait, that a named queue exists, and the zone of their times. That holds for any verdict.
     pub assumptions: Option<String>,
     /// Whether it isn't known how many jobs wait, or for how long.
     pub is_waiting_unknown: bool,
@@ -166,6 +166,7 @@ fn assumptions(sample: &Sample) -> Option<String> {
     let open = [&sample.counts.ready, &sample.counts.scheduled, &sample.counts.running];
     let has_jobs = open.iter().any(|count| count.current().is_some_and(|jobs| *jobs > 0));
     let mut all = Vec::from_iter(sample.ways.ready_assumption.as_deref());
+    all.extend(sample.ways.name_assumption.as_deref());
     if has_jobs {
         all.extend(sample.ways.zone_assumption.as_deref());
     }

@@ -247,7 +247,9 @@ impl Finding {
     }
 
     fn unless_blind(&self, facts: Facts<'_>, judged: Judged) -> Judged {
-        if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
+        let ways = &facts.sample.ways;
+        let is_in_doubt = self.is_harm() && (ways.zone_doubt.is_some() || ways.name_doubt.is_some());
+        if self.needs == Needs::WaitingJobs || is_in_doubt { judged.unless_blind(facts) } else { judged }
     }
 
     /// The verdict if the table is a queue, which a guess may leave in doubt.

@@ -108,7 +108,10 @@ pub(crate) fn check_listed(
         return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
     }
     let (mut problems, data) = find_problems(samples, tracker, ranges, true);
-    problems.all.splice(0..0, unread.into_iter().map(|text| (Level::Unknown, text)));
+    // After a name that wasn't found, the other queues are only a hint.
+    let is_hint = samples.iter().any(|sample| sample.ways.name_doubt.is_some());
+    let place = if is_hint { problems.all.len() } else { 0 };
+    problems.all.splice(place..place, unread.into_iter().map(|text| (Level::Unknown, text)));
     let Problems { all: mut problems, pending, unseen, .. } = problems;
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
     let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
@@ -140,6 +143,10 @@ pub(in crate::diagnosis) fn find_problems(
             _ => !is_server_wide(finding),
         };
         problems.said = Said::default();
+        // These say why many figures are unknown, and belong to none of them.
+        for why in sample.ways.name_doubt.iter().chain(&sample.ways.zone_doubt) {
+            problems.add_unknown(format!("{}:", sample.queue), why);
+        }
         let first = problems.all.len();
         check_findings(sample, &is_new, tracker, ranges, &mut problems);
         for figure in FIGURES {
@@ -169,7 +176,7 @@ fn check_health(sample: &Sample, tracker: &Watch, problems: &mut Problems) {
             Answer::TooEarly(_) | Answer::Yes(_) | Answer::YesBut(_) | Answer::Idle => {}
         }
     }
-    if sample.counts.failed.is_skipped() {
+    if sample.counts.failed.is_skipped() && sample.ways.name_doubt.is_none() {
         problems.unseen.insert("failed jobs");
     }
 }

@@ -1,5 +1,7 @@
 //! How a queue works, as its profile and the user's configuration describe it.
 
+use std::collections::BTreeSet;
+
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
@@ -55,6 +57,15 @@ pub struct Ways {
     /// A sentence for the user, if times are read in a zone that nobody has named and no row has shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone_assumption: Option<String>,
+    /// A sentence for the user, if rows speak against the zone. Ages are then lower bounds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone_doubt: Option<String>,
+    /// A sentence for the user, if the database shows no named queue with the name that `--queue` gives.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name_doubt: Option<String>,
+    /// A remark for the user, if that name counts although the table has no job with it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name_assumption: Option<String>,
     /// A remark for the user, if a guess only assumes which rows wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ready_assumption: Option<String>,
@@ -254,6 +265,34 @@ impl Limits {
         name.strip_prefix(own).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
     }
 
+    /// Spells each section that fits none of these queues like the only one that it fits if case is ignored. Those sections
+    /// come first, so that one with the exact name overrules them.
+    pub(crate) fn spelled_like(all: &[Self], queues: &[&str]) -> Vec<Self> {
+        let (mut respelled, mut others) = (Vec::new(), Vec::new());
+        for own in all {
+            match own.other_spelling(queues) {
+                Some(queue) => respelled.push(Self { queue, ..own.clone() }),
+                None => others.push(own.clone()),
+            }
+        }
+        respelled.append(&mut others);
+        respelled
+    }
+
+    fn other_spelling(&self, queues: &[&str]) -> Option<String> {
+        if queues.iter().any(|name| self.is_for_queue(name)) {
+            return None;
+        }
+        let lower = Self { queue: self.queue.to_lowercase(), ..Self::default() };
+        let parts = self.queue.split(':').count();
+        let mut spellings = BTreeSet::new();
+        for name in queues.iter().filter(|name| lower.is_for_queue(&name.to_lowercase())) {
+            let name = name.strip_prefix("public.").unwrap_or(name);
+            spellings.insert(Vec::from_iter(name.split(':').take(parts)).join(":"));
+        }
+        spellings.pop_first().filter(|_| spellings.is_empty())
+    }
+
     /// The types and named queues of this queue that have limits of their own.
     pub(crate) fn named_types(all: &[Self], queue: &str) -> Vec<String> {
         all.iter().filter(|own| own.is_for_queue(queue)).filter_map(|own| own.job_type.clone()).collect()
@@ -327,6 +366,22 @@ mod tests {
                 fits,
                 "{own} {name}"
             );
+        }
+    }
+
+    #[test]
+    fn a_section_in_another_case_applies_only_if_it_can_mean_one_queue() {
+        for (own, queues, spelled) in [
+            ("Oban", &["oban", "river"][..], "oban"),
+            ("OBAN", &["oban:a", "oban:b"], "oban"),
+            ("river:shop", &["river:Shop", "river:mail"], "river:Shop"),
+            ("job", &["public.Job"], "Job"),
+            ("Tasks", &["Tasks", "tasks"], "Tasks"),
+            ("TASKS", &["Tasks", "tasks"], "TASKS"),
+            ("Oban", &["oban_old"], "Oban"),
+        ] {
+            let limits = [Limits { queue: own.to_owned(), ..Limits::default() }];
+            assert_eq!(Limits::spelled_like(&limits, queues)[0].queue, spelled, "{own} in {queues:?}");
         }
     }
 

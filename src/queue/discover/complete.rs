@@ -5,11 +5,12 @@ use super::recognize::{
     settle_clocks,
 };
 use super::work_plan::WorkPlan;
-use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneWatch, zone_setting};
+use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneDoubt, ZoneWatch, zone_setting};
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{
-    Clock, Doubt, JOB_ID, Kind, Layout, LayoutSql, Library, Profile, Role, Shape, UnknownTimes, identity,
+    Clock, Clocks, Doubt, JOB_ID, Kind, Layout, LayoutSql, Library, Profile, Role, Shape, UnknownTimes,
+    identity,
 };
 use crate::text::{clean, columns_of_row};
 
@@ -26,11 +27,21 @@ pub(in crate::queue) struct Completed {
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
     pub zone: Option<ZoneWatch>,
     pub assumed_zone: AssumedZone,
+    /// The profile as it was, if the zone is in doubt. It's for opening the queue with [`DoubtedTimes::Read`].
+    pub given: Option<Box<Profile>>,
     pub work: WorkPlan,
     /// The profile's layout with its state column and its clocks, unless it needed neither.
     pub layout: Option<Box<Layout>>,
     /// No answer would let a worker serve the table.
     pub lacks_key: bool,
+}
+
+/// What becomes of a table's times if the rows contradict their zone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum DoubtedTimes {
+    Unknown,
+    /// Ages are lower bounds.
+    Read,
 }
 
 /// `has_zoneless_times` says whether the table has a `timestamp` column.
@@ -39,6 +50,7 @@ pub(super) async fn complete(
     profile: &mut Profile,
     channels: &ChannelFinder,
     has_zoneless_times: bool,
+    doubted: DoubtedTimes,
 ) -> Result<Completed, Error> {
     let is_simple = |layout: &Layout| {
         !has_zoneless_times
@@ -71,7 +83,7 @@ pub(super) async fn complete(
         is_channel_assumed =
             !add_channel(session, profile, shape, channels).await? && profile.channel.is_some();
     }
-    let zone = find_zone(session, profile, shape.as_ref(), &time).await?;
+    let zone = find_zone(session, profile, shape.as_ref(), &time, doubted).await?;
     if let Some(library) = profile.library.as_deref_mut() {
         complete_sql(library, shape.as_ref());
         return Ok(Completed { zone, ..Completed::default() });
@@ -85,7 +97,7 @@ pub(super) async fn complete(
             shape.read_as(&layout);
             Ok(Completed {
                 is_channel_assumed,
-                ..complete_layout(session, profile, &shape, layout, time).await?
+                ..complete_layout(session, profile, &shape, layout, time, doubted).await?
             })
         }
         _ => Ok(Completed::default()),
@@ -115,6 +127,7 @@ async fn complete_layout(
     shape: &Shape,
     mut layout: Layout,
     time: ServerTime,
+    doubted: DoubtedTimes,
 ) -> Result<Completed, Error> {
     // With `fencing`, a worker and a producer use the zone that the profile names, or else their own, as they always have.
     let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
@@ -177,15 +190,23 @@ async fn complete_layout(
                 .await?;
         if let Choice::Unknown(why) = &watch.choice {
             why_unknown = Some(why.clone());
+        }
+        if watch.doubt.is_some() {
             completed.assumed_zone.remark = None;
         }
         completed.zone = Some(watch);
     }
     if !profile.is_plain() || why_unknown.is_some() || clocks.values().any(|clock| *clock != Clock::Native)
     {
+        let doubt = completed.zone.as_ref().and_then(|watch| watch.doubt.as_ref());
+        let clocks = match doubt {
+            Some(doubt) if doubted == DoubtedTimes::Read => &clocks_in_doubt(sql, doubt, &time),
+            _ => &clocks,
+        };
+        let sql = LayoutSql { clocks, ..sql };
         let mut library = sql.library();
         sql.add_actions(&mut library);
-        if let Some(why) = &why_unknown {
+        if let Some(why) = why_unknown.as_ref().filter(|_| doubted == DoubtedTimes::Unknown) {
             library.forget_times(why);
         }
         (profile.columns, profile.states) = Default::default();
@@ -205,6 +226,18 @@ async fn complete_layout(
     }
     completed.layout = Some(Box::new(layout));
     Ok(completed)
+}
+
+/// The clocks by which no job seems later than it is.
+fn clocks_in_doubt(sql: LayoutSql<'_>, doubt: &ZoneDoubt, time: &ServerTime) -> Clocks {
+    let mut clocks = sql.clocks.clone();
+    for (name, clock) in &mut clocks {
+        let lacks_zone = sql.shape.column(name).is_some_and(|column| column.kind == Kind::Timestamp);
+        if lacks_zone && (doubt.replaces_usual || *clock == Clock::Unknown) {
+            *clock = Clock::parse(&doubt.westernmost, &time.zone);
+        }
+    }
+    clocks
 }
 
 fn has_other_words(layout: &Layout, shape: &Shape) -> bool {
@@ -242,6 +275,7 @@ async fn find_zone(
     profile: &mut Profile,
     shape: Option<&Shape>,
     time: &ServerTime,
+    doubted: DoubtedTimes,
 ) -> Result<Option<ZoneWatch>, Error> {
     let Some(library) = profile.library.as_deref().filter(|library| library.has_zone()) else {
         return Ok(None);
@@ -258,6 +292,11 @@ async fn find_zone(
         _ => {}
     }
     if let Some(library) = profile.library.as_deref_mut() {
+        if doubted == DoubtedTimes::Read {
+            let doubt = watch.as_ref().and_then(|watch| watch.doubt.clone());
+            library.set_zone(doubt.filter(|it| it.replaces_usual).map(|it| it.westernmost).or(zone));
+            return Ok(watch);
+        }
         library.set_zone(zone);
         if let Some(ZoneWatch { choice: Choice::Unknown(why), .. }) = &watch {
             library.forget_times(why);
@@ -273,14 +312,17 @@ fn column_to_watch<'a>(sql: LayoutSql<'a>, stated: &Layout) -> Option<WatchedCol
     zoneless(due).or(zoneless(Role::LockedUntil))?;
     let column = zoneless(Role::CreatedAt).or(zoneless(Role::RunAt))?;
     let is_named = stated.times.get(&column.name).is_some_and(|zone| zone != "unknown");
-    let mut waiting = Vec::new();
+    let (mut waiting, mut finished) = (Vec::new(), Vec::new());
     for rule in sql.rules() {
         if rule.state == JobState::Ready {
             waiting.push(rule.condition);
+        } else if rule.state.is_finished() {
+            finished.push(rule.condition);
         }
     }
     Some(WatchedColumn {
         waiting,
+        finished,
         column,
         clock: sql.clocks.get(&column.name)?,
         is_stated: stated.zone.is_some() || is_named && !stated.is_guessed,

@@ -8,7 +8,7 @@ use tokio::sync::OnceCell;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
-use super::complete::complete;
+use super::complete::{DoubtedTimes, complete};
 use super::last_change::use_last_change;
 use super::listing::find_library_table;
 use super::partner::PartnerFinder;
@@ -16,6 +16,7 @@ use super::pause_table::find_pauses;
 use super::recognize::{ChannelFinder, Draft, Memory};
 use super::skipped::Obstacle;
 use super::writes::read_error_form;
+use crate::model::Trouble;
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used, fill};
 use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
@@ -266,6 +267,7 @@ struct Batch {
     partners: PartnerFinder,
     channels: ChannelFinder,
     is_one_of_many: bool,
+    doubted: DoubtedTimes,
 }
 
 impl Batch {
@@ -277,6 +279,7 @@ impl Batch {
             partners: PartnerFinder::default(),
             channels: ChannelFinder::beside(profiles),
             is_one_of_many,
+            doubted: DoubtedTimes::Unknown,
         }
     }
 }
@@ -301,10 +304,26 @@ impl Queue {
         Self::open_in(session, profile, &batch).await
     }
 
+    /// Opens it again if doubt about its zone has cost it its times. A job that's late in any zone must still page.
+    pub(crate) async fn read_doubted_times(&mut self, session: &Session) -> Result<(), QueueError> {
+        let lacks_times = matches!(self.inner.library.unknown_times.due, Some(Trouble::Skipped(_)));
+        let Some(given) = self.inner.completed.given.as_deref().filter(|_| lacks_times) else {
+            return Ok(());
+        };
+        let batch = Batch { doubted: DoubtedTimes::Read, ..Batch::new(std::slice::from_ref(given), false) };
+        match Self::open_in(session, given.clone(), &batch).await {
+            Ok(queue) => *self = queue,
+            Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e.into()),
+            Err(_) => {}
+        }
+        Ok(())
+    }
+
     async fn open_in(session: &Session, mut profile: Profile, batch: &Batch) -> Result<Self, QueueError> {
         if profile.layout.as_ref().is_some_and(|layout| layout.is_only_a_name) {
             profile = Box::pin(guess_profile(session, profile)).await?;
         }
+        let given = Box::new(profile.clone());
         let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
@@ -337,7 +356,9 @@ impl Queue {
         let has_zoneless_times =
             table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
         let mut completed =
-            Box::pin(complete(session, &mut profile, &batch.channels, has_zoneless_times)).await?;
+            Box::pin(complete(session, &mut profile, &batch.channels, has_zoneless_times, batch.doubted))
+                .await?;
+        completed.given = completed.zone.as_ref().is_some_and(|zone| zone.doubt.is_some()).then_some(given);
         if let Some(library) = &mut profile.library {
             let met = match met {
                 Some(met) => met,

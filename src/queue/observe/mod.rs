@@ -30,6 +30,7 @@ pub(super) use capabilities::records::Records;
 pub(crate) use circumstances::audit_trail::AuditTrail;
 pub(crate) use circumstances::history::{HistoryPoint, HistoryWatch};
 pub(in crate::queue) use circumstances::lookups::look_up;
+pub(crate) use circumstances::names::NameSearch;
 pub use counts::first_groups::{CappedCounts, Claimable};
 pub(crate) use counts::groups::{Bucket, Class, Group, Groups, PageTally};
 #[cfg(test)]

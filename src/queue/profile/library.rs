@@ -136,6 +136,8 @@ pub struct Library {
     pub(in crate::queue) leader: Option<LookupSql>,
     /// A reason, while the library keeps its jobs in tables that the profile doesn't describe.
     pub(in crate::queue) elsewhere: Option<LookupSql>,
+    /// The names in the library's own list of queues, one in each row.
+    pub(in crate::queue) queue_list: Option<LookupSql>,
     /// Seconds since a person last gave up a job, in a library that moves such jobs to another table.
     pub(in crate::queue) last_give_up: Option<LookupSql>,
     /// When the job `t` was first tried, in a library that sets its creation anew at each retry.
@@ -249,7 +251,7 @@ pub struct JobSql {
     pub updated_at: Option<String>,
     /// The last sign of life that a worker wrote into the row of a running job.
     pub heartbeat_at: Option<String>,
-    /// Without `started_at`: the start of a job, but only while it's running.
+    /// Where `started_at` is missing or null: the start of a job, but only while it's running.
     #[serde(skip)]
     pub running_since: Option<String>,
     /// Seconds that this job may run; null if it has no limit of its own.
@@ -481,6 +483,7 @@ impl Library {
         let job = &mut self.job;
         (job.created_at, job.started_at, job.finished_at, job.failed_at) = (None, None, None, None);
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
+        job.running_since = None;
         job.has_lost_lock = None;
         job.has_successor = None;
         job.updated_at = None;

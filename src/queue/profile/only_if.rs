@@ -23,6 +23,7 @@ impl Library {
         let lookups = [
             &self.leader,
             &self.elsewhere,
+            &self.queue_list,
             &self.last_give_up,
             &self.first_try,
             &self.exact_wait,
@@ -63,6 +64,7 @@ impl Library {
         for lookup in [
             &mut self.leader,
             &mut self.elsewhere,
+            &mut self.queue_list,
             &mut self.last_give_up,
             &mut self.first_try,
             &mut self.exact_wait,

@@ -39,7 +39,7 @@ pub(in crate::queue) struct RecurringSql {
     #[serde(default)]
     pub needs_both_days: bool,
     /// Selects the columns name, queue, type, schedule, zone, last_run, has_failed, next_run, is_running and known_since.
-    /// It may add last_result, last_end, last_job and has_scheduler.
+    /// It may add last_result, last_end, last_job, has_scheduler and is_switched_off.
     pub select: String,
 }
 
@@ -94,7 +94,7 @@ pub(in crate::queue) struct SessionsSql {
     pub worker: String,
 }
 
-/// A query that selects one text, or no row.
+/// A query that selects one column of text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(in crate::queue) struct LookupSql {

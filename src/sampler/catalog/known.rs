@@ -23,6 +23,8 @@ pub(in crate::sampler) struct Known {
     /// Whether the search has met a lock.
     pub(super) is_provisional: bool,
     pub skipped: Vec<Skipped>,
+    /// Whether the user has named the profiles.
+    pub has_profiles: bool,
     release_warnings: Vec<String>,
 }
 
@@ -63,7 +65,12 @@ impl Known {
         );
         let (version, _, in_recovery) = server?;
         let read_only_default = read_only_default.map_err(|e| e.trouble());
-        let Found { queues, skipped, unlisted, is_provisional, .. } = found?;
+        let Found { mut queues, skipped, unlisted, is_provisional, .. } = found?;
+        if !setup.is_for_list {
+            for queue in &mut queues {
+                Box::pin(queue.read_doubted_times(session)).await?;
+            }
+        }
         let read_only = setup.read_only.clone().or_else(|| {
             if in_recovery {
                 return Some("this server is a standby".to_owned());
@@ -97,6 +104,7 @@ impl Known {
             stamp: None,
             is_provisional,
             skipped: Vec::new(),
+            has_profiles: profiles.iter().any(|profile| !profile.optional),
             release_warnings,
         };
         for queue in skipped {

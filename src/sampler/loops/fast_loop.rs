@@ -25,9 +25,11 @@ use crate::sampler::catalog::new_guesses::NewGuesses;
 use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::catalog::queue_changes::describe_changes;
 use crate::sampler::pacer::{Pacer, Read};
+use crate::sampler::reads::chosen_name::NameContext;
 use crate::sampler::reads::deeds::NewDeeds;
 use crate::sampler::reads::fast::Batch;
 use crate::sampler::reads::readings::{Audience, Surveys};
+use crate::sampler::reads::spellings::for_queues;
 use crate::sampler::reads::standby::Lag;
 use crate::sampler::setup::Setup;
 
@@ -217,6 +219,23 @@ impl Sampler {
         for note in self.open.catalog.notes.drain(..) {
             sink.emit(Event::Note(note));
         }
+    }
+
+    /// Whether `--queue` was taken for a named queue that no library shows, and that the user hasn't tied to one.
+    pub(crate) async fn lacks_chosen_name(&mut self) -> bool {
+        let known = self.open.known();
+        let context = NameContext {
+            session: &self.open.session,
+            pacer: &self.pacer,
+            limits: &for_queues(&self.setup.limits, &known.queues),
+            has_profiles: known.has_profiles,
+        };
+        for queue in &known.queues {
+            if self.passes.chosen_name.search(context, queue).await {
+                return false;
+            }
+        }
+        true
     }
 
     /// The queues whose rows now call for another time zone. Waits until `until` for new rows of those that look `late`.

@@ -7,7 +7,7 @@ use futures_util::FutureExt;
 use tokio::time::sleep;
 
 use crate::config::Thresholds;
-use crate::model::Sample;
+use crate::model::{Quality, Reading, Sample};
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
 use crate::sampler::catalog::known::Known;
@@ -15,9 +15,11 @@ use crate::sampler::pacer::Pacer;
 use crate::sampler::reads::activity::{ActivityWatch, Context};
 use crate::sampler::reads::ask_server::SharedFigures;
 use crate::sampler::reads::calm::{Calm, Ease};
+use crate::sampler::reads::chosen_name::{ChosenName, NameContext};
 use crate::sampler::reads::deeds::{DeedWatch, PassStart};
 use crate::sampler::reads::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use crate::sampler::reads::readings::{Audience, Surveys};
+use crate::sampler::reads::spellings::{Spellings, for_queues};
 use crate::sampler::setup::Setup;
 
 /// A pass follows the one before no sooner than this, or its rates would be noise.
@@ -30,6 +32,8 @@ pub(super) struct Passes {
     pub activity: ActivityWatch,
     pub rewinds: Rewinds,
     pub deeds: DeedWatch,
+    pub chosen_name: ChosenName,
+    pub spellings: Spellings,
     /// The number of the current pass.
     pub number: u64,
 }
@@ -137,6 +141,8 @@ impl Passes {
         let Site { session, known, setup, pacer } = site;
         let Setup { sampling, thresholds, limits, conninfo, .. } = setup;
         let is_one_of_many = known.queues.len() > BATCH;
+        let stated = for_queues(limits, &known.queues);
+        let limits = &self.spellings.apply(&stated);
         let pass = Pass {
             sampling,
             pacer,
@@ -155,6 +161,8 @@ impl Passes {
         // Boxed, because these futures are too large for the stack of a debug build.
         let Batch { mut samples, is_standby } =
             Box::pin(run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass)).await?;
+        self.spellings.note(&stated, &samples);
+        let limits = &self.spellings.apply(&stated);
         let context = Context {
             session,
             sampling,
@@ -167,7 +175,9 @@ impl Passes {
             audience: extent.audience,
         };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
-        let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
+        let mut followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
+        let of_name = NameContext { session, pacer, limits, has_profiles: known.has_profiles };
+        Box::pin(self.chosen_name.follow(of_name, &queues, &samples, &mut followed)).await;
         let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;
         // After the ends, so that a release which they show is known, too.
         if let Some(sample) = samples.first() {
@@ -190,9 +200,26 @@ impl Passes {
             }
         }
         note_dead_holders(&mut self.histories, &samples);
+        self.spellings.note(&stated, &samples);
         for sample in &mut samples {
             sample.evidence.read_only = known.is_read_only(sample.taken_at);
+            if sample.ways.zone_doubt.is_some() {
+                mark_doubted_figures(sample);
+            }
         }
         Ok(Batch { samples, is_standby })
     }
+}
+
+/// In the true zone, more jobs may be due and more leases expired.
+fn mark_doubted_figures(sample: &mut Sample) {
+    let counts = &mut sample.counts;
+    counts.expired = counts.expired.clone().bound_if(true);
+    if counts.scheduled.current() != Some(&0) {
+        counts.ready = counts.ready.clone().bound_if(true);
+    }
+    if let Some(jobs) = counts.scheduled.exact_value().filter(|jobs| **jobs > 0) {
+        counts.scheduled = Reading::new(*jobs, Quality::Estimate, sample.taken_at);
+    }
+    sample.vitals.oldest_ready = sample.vitals.oldest_ready.clone().bound_if(true);
 }

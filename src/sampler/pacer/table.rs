@@ -65,6 +65,8 @@ pub(in crate::sampler) enum Read {
     SlowPassBesideSurvey,
     CatalogStamp,
     Channels,
+    /// A search for the named queue that `--queue` chooses, until a job has its name.
+    ChosenName,
     /// A search for queues that reads a sample of a large table.
     Search,
     SearchAfterError,
@@ -117,6 +119,7 @@ impl Read {
             Self::SlowPassBesideSurvey => row(Account::SlowPasses, 0.05, 0.0,     300,  300),
             Self::CatalogStamp         => row(Account::Catalog,    0.20, 5.0,     30,   30),
             Self::Channels             => row(Account::Catalog,    0.20, 4.0,     30,   30),
+            Self::ChosenName           => row(Account::Catalog,    0.10, 4.0,     600,  600),
             Self::Search               => row(Account::Catalog,    0.02, 0.0,     300,  300),
             Self::SearchAfterError     => row(Account::Catalog,    0.80, 0.0,     20,   20),
             // 70 ms don't divide a second, so that the reads don't keep missing jobs that a timer adds.

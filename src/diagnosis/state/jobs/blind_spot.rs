@@ -27,6 +27,9 @@ impl Facts<'_> {
 }
 
 fn why_age_is_unknown(facts: Facts<'_>) -> Option<String> {
+    if let Some(why) = &facts.sample.ways.zone_doubt {
+        return Some(why.clone());
+    }
     let oldest = &facts.sample.vitals.oldest_ready;
     // A library's own bound is a limit of its table, like a missing due time. No read has fallen short.
     let is_read_in_part =

@@ -22,6 +22,8 @@ pub(super) struct Evidence {
     pub offsets: Vec<i32>,
     /// Up to [`SEVERAL`] times of the last look, the latest first.
     latest: Vec<f64>,
+    /// The latest times at which open jobs were created, by the last look.
+    pub of_open_jobs: Vec<f64>,
     /// The latest time of all looks.
     newest: Option<f64>,
     /// The offset by which that time was the present when it was first seen.
@@ -61,6 +63,18 @@ impl Evidence {
         let is_ahead = |time: &f64| *time > self.now + f64::from(offset) + FUTURE;
         self.latest.len() > 1 && self.latest.iter().all(is_ahead)
             || self.keeps_arriving && self.present_in != Some(offset)
+    }
+
+    /// Whether an open job was created in the future by this offset, and no further ahead than a zone explains.
+    pub(super) fn has_open_job_ahead_of(&self, offset: i32) -> bool {
+        let earliest = self.now + f64::from(offset) + FUTURE;
+        let latest = self.now + f64::from(offset.max(0) + offsets::LARGEST) + SKEW;
+        self.of_open_jobs.iter().any(|time| (earliest..latest).contains(time))
+    }
+
+    /// The offset with which rows keep arriving.
+    pub(super) fn arriving_offset(&self) -> Option<i32> {
+        self.present_in.filter(|_| self.keeps_arriving)
     }
 
     /// Whether a row was written just now in the first of the zones.

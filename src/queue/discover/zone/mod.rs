@@ -2,6 +2,9 @@
 //!
 //! `probe` reads a table's latest times, `evidence` says what they show, and `watch` chooses a zone when the queue is
 //! opened. The functions here look again.
+//!
+//! If the rows contradict the zone, lists and actions get no times. A watch still reads them, because a job that's late in the
+//! westernmost zone in question is late in all of them.
 
 mod assumed;
 mod evidence;
@@ -19,7 +22,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 pub(in crate::queue) use assumed::AssumedZone;
 use evidence::Evidence;
-pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneWatch, zone_setting};
+pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneDoubt, ZoneWatch, zone_setting};
 
 /// How long a command waits for new rows, if the newest one may have been written just now in another zone.
 pub(crate) const SECOND_LOOK: Duration = Duration::from_secs(4);
@@ -64,6 +67,11 @@ impl Queue {
         self.inner.completed.assumed_zone.warning.clone()
     }
 
+    /// Why its times may be hours later than they should be, and what to set.
+    pub(crate) fn zone_doubt(&self) -> Option<String> {
+        Some(self.inner.completed.zone.as_ref()?.doubt.as_ref()?.why.clone())
+    }
+
     /// Whether the rows now call for another zone, so that the queue must be opened again. If more rows could
     /// show that, it waits for them until `until`.
     pub(crate) async fn has_other_zone(&self, session: &Session, until: Instant) -> Result<bool, Error> {
@@ -71,7 +79,7 @@ impl Queue {
         match look_until(session, watch, until).await {
             Ok(evidence) => {
                 self.inner.completed.assumed_zone.confirm(&evidence);
-                Ok(watch.choose(&evidence) != watch.choice)
+                Ok(watch.choose(&evidence) != watch.choice || watch.find_doubt(&evidence) != watch.doubt)
             }
             Err(e) if e.is_session_lost() => Err(e),
             Err(_) => Ok(false),

@@ -42,12 +42,24 @@ pub(super) struct Probe {
     rows: String,
     waiting: Option<String>,
     heartbeats: Option<String>,
+    open: Option<String>,
 }
 
 impl Probe {
     /// `time` is an expression over the row `t`.
     pub(super) fn new(shape: &Shape, time: &str) -> Self {
-        Self { rows: latest(time, &format!("({}) t", newest_rows(shape))), waiting: None, heartbeats: None }
+        let rows = latest(time, &format!("({}) t", newest_rows(shape)));
+        Self { rows, waiting: None, heartbeats: None, open: None }
+    }
+
+    /// Looks for open jobs among the newest rows. Each of the conditions in `finished` selects jobs that aren't open.
+    pub(super) fn add_open_jobs(&mut self, shape: &Shape, created: &str, finished: &[String]) {
+        // A time that's days ahead says nothing about zones, and mustn't hide those that do.
+        let mut is_open = format!("{created} < (now() at time zone 'UTC') + interval '29 hours'");
+        for condition in finished {
+            is_open += &format!(" and ({condition}) is not true");
+        }
+        self.open = Some(latest(created, &format!("({}) t where {is_open}", newest_rows(shape))));
     }
 
     /// Unless the key counts up, new rows may be in any page that had room. So the first waiting jobs count, too, as far as
@@ -84,16 +96,20 @@ impl Probe {
     /// Takes one more look, and returns the evidence of all looks. A table that's locked or slow adds nothing.
     pub(super) async fn look(&self, session: &Session, zones: &[String]) -> Result<Evidence, Error> {
         let params: [Param<'_>; 1] = [(&zones, Type::TEXT_ARRAY)];
-        let (present, rows, waiting, heartbeats) = join!(
+        let (present, rows, waiting, heartbeats, open) = join!(
             session.query_catalog_one(PRESENT, &params),
             read_times(session, Some(&self.rows)),
             read_times(session, self.waiting.as_deref()),
-            read_times(session, self.heartbeats.as_deref())
+            read_times(session, self.heartbeats.as_deref()),
+            read_times(session, self.open.as_deref())
         );
-        let (present, mut times) = (present?, rows?);
+        let (present, mut times, mut open) = (present?, rows?, open?);
+        let mut waiting = waiting?.unwrap_or_default();
+        if let Some(open) = &mut open {
+            open.extend(&waiting);
+        }
         if let Some(times) = &mut times {
             // A row may be among both, and must not count twice.
-            let mut waiting = waiting?.unwrap_or_default();
             waiting.retain(|time| !times.contains(time));
             times.extend(waiting);
             times.extend(heartbeats?.unwrap_or_default());
@@ -108,6 +124,9 @@ impl Probe {
         let mut seen = SEEN.lock();
         let evidence = seen.entry(source).or_default();
         evidence.add(present.field(1)?, present.field(2)?, times);
+        if let Some(open) = open {
+            evidence.of_open_jobs = open;
+        }
         Ok(evidence.clone())
     }
 }

@@ -22,6 +22,17 @@ pub(in crate::queue) enum Choice {
     Unknown(String),
 }
 
+/// Why a queue can't be called healthy, although its times are read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::queue) struct ZoneDoubt {
+    /// The reason, and what to set.
+    pub why: String,
+    /// The westernmost zone that may apply. A job that's late in that zone is late in all of them.
+    pub westernmost: String,
+    /// Whether it replaces the usual zone, because rows keep arriving in it or because there is no usual one.
+    pub replaces_usual: bool,
+}
+
 /// What holds while the rows allow more than one zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum InDoubt {
@@ -43,6 +54,7 @@ pub(in crate::queue) struct ZoneWatch {
     setting: String,
     /// How the queue's statements read times.
     pub choice: Choice,
+    pub doubt: Option<ZoneDoubt>,
 }
 
 impl ZoneWatch {
@@ -66,11 +78,21 @@ impl ZoneWatch {
                 waiting.push(source.condition.clone());
             }
         }
+        let mut finished = Vec::new();
+        for (_, sources) in filled.states.iter().filter(|(state, _)| state.is_finished()) {
+            let in_table =
+                sources.iter().filter(|source| source.from.is_none() && source.only_if.is_none());
+            finished.extend(in_table.map(|source| source.condition.clone()));
+        }
         let started = filled.job.started_at.filter(|sql| library.job.started_at.as_ref() == Some(sql));
         let time = started
             .map_or_else(|| column.sql(), |started| format!("greatest({}, {started})", column.sql()));
         let mut probe = Probe::new(shape, &time);
         Box::pin(probe.add_waiting(session, shape, &time, &waiting)).await?;
+        let is_named = library.is_zone_configured || library.is_of_application() && library.zone.is_some();
+        if !is_named {
+            probe.add_open_jobs(shape, &column.sql(), &finished);
+        }
         if let Some(workers) = filled.workers
             && holds(session, workers.only_if.as_deref()).await?
         {
@@ -109,6 +131,9 @@ impl ZoneWatch {
         }
         let mut probe = Probe::new(shape, &time);
         Box::pin(probe.add_waiting(session, shape, &time, &watched.waiting)).await?;
+        if !watched.is_stated && !watched.is_due {
+            probe.add_open_jobs(shape, &time, &watched.finished);
+        }
         let mut watch = Self::new(profile, probe, server_zone);
         watch.zones = vec![zone.to_owned()];
         if !watched.is_stated {
@@ -132,6 +157,7 @@ impl ZoneWatch {
             server_zone,
             setting,
             choice: Choice::Zone(0),
+            doubt: None,
         }
     }
 
@@ -148,6 +174,7 @@ impl ZoneWatch {
             Err(e) => return Err(e),
         };
         self.choice = self.choose(&evidence);
+        self.doubt = self.find_doubt(&evidence);
         Ok(evidence)
     }
 
@@ -175,6 +202,33 @@ impl ZoneWatch {
         }
     }
 
+    pub(super) fn find_doubt(&self, evidence: &Evidence) -> Option<ZoneDoubt> {
+        let choice = self.choose(evidence);
+        let why = match &choice {
+            Choice::Unknown(why) => why.clone(),
+            Choice::Zone(at) if evidence.has_open_job_ahead_of(*evidence.offsets.get(*at)?) => format!(
+                "an open job was created in the future, so the time zone may not be {}; set zone {}",
+                clean(&self.zones[*at]),
+                self.setting
+            ),
+            Choice::Zone(_) => return None,
+        };
+        let usual = *evidence.offsets.first()?;
+        let arriving = evidence.arriving_offset().filter(|offset| *offset < usual);
+        let offset = arriving.or(evidence.offsets.iter().copied().min())?;
+        let has_no_usual = matches!(self.in_doubt, InDoubt::Unknown(_));
+        Some(ZoneDoubt {
+            why,
+            westernmost: self.name_of(evidence, offset),
+            replaces_usual: matches!(choice, Choice::Unknown(_)) && (arriving.is_some() || has_no_usual),
+        })
+    }
+
+    fn name_of(&self, evidence: &Evidence, offset: i32) -> String {
+        let known = evidence.offsets.iter().position(|other| *other == offset);
+        known.and_then(|at| self.zones.get(at)).cloned().unwrap_or_else(|| offsets::zone_name(offset))
+    }
+
     fn contradiction(&self, evidence: &Evidence) -> String {
         match evidence.fitting_offset() {
             Some(offset) => {
@@ -187,10 +241,7 @@ impl ZoneWatch {
 
     /// The setting for an application that writes times with this offset.
     pub(super) fn advice(&self, evidence: &Evidence, offset: i32) -> String {
-        let known = evidence.offsets.iter().position(|other| *other == offset);
-        let name = known
-            .and_then(|at| self.zones.get(at))
-            .map_or_else(|| offsets::zone_name(offset), |zone| clean(zone));
+        let name = clean(&self.name_of(evidence, offset));
         format!(
             "if the application writes {}, set zone = \"{name}\" {}",
             offsets::describe(offset),
@@ -209,6 +260,8 @@ pub(in crate::queue) struct WatchedColumn<'a> {
     pub is_due: bool,
     /// Conditions for the jobs that wait, whether or not they're due.
     pub waiting: Vec<String>,
+    /// Conditions for the jobs that have ended.
+    pub finished: Vec<String>,
 }
 
 async fn holds(session: &Session, condition: Option<&str>) -> Result<bool, Error> {

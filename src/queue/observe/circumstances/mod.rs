@@ -4,4 +4,5 @@ pub(super) mod audit_trail;
 pub(super) mod evidence;
 pub(super) mod history;
 pub(super) mod lookups;
+pub(super) mod names;
 mod pauses;

@@ -11,6 +11,7 @@ mod leases;
 mod library;
 mod lockers;
 mod longest_wait;
+mod names;
 mod one_job;
 mod other_states;
 mod pages;

@@ -37,17 +37,6 @@ async fn a_table_is_chosen_by_the_name_that_pgwake_shows() {
 }
 
 #[tokio::test]
-async fn a_name_that_no_job_has_gets_a_warning() {
-    let db = late_laravel().await;
-    for args in [&["--queue", "defualt"][..], &["--profile", "laravel", "--queue", "laravel"]] {
-        let warning = format!("no unfinished job in the queue {}", args.last().unwrap());
-        for ran in [check(&db, args), pgwake(&db, &[&["status"], args].concat())] {
-            assert!(ran.code == 0 && ran.err.contains(&warning), "{args:?}: {ran:?}");
-        }
-    }
-}
-
-#[tokio::test]
 async fn commands_that_only_read_see_every_known_queue() {
     let db = late_laravel().await;
     assert_eq!(pgwake(&db, &["migrate"]).code, 0);

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use tokio_postgres::Client;
 
+use crate::exporter::{Exporter, value};
 use crate::program::{self, Ran};
 use crate::support::library_scene::come_to_rest;
 use crate::support::own_table::Own;
@@ -94,10 +95,83 @@ async fn rows_from_the_future_make_ages_unknown_until_the_printed_zone_is_set() 
 async fn rows_that_arrive_hours_ago_are_not_called_late() {
     for (name, server) in all_tables().zip(["UTC", "Asia/Tokyo"].into_iter().cycle()) {
         let app = App::new(name, server, "America/Phoenix").await;
+        // A queue that has never had a worker is critical in any zone.
+        if ["good-job", "jobrunr"].contains(&name) {
+            app.sql("select add_done(1, 'mail')").await;
+        }
         let ran = app.run_beside("select add_ready(1, 'mail', '0 s')", &["check"]).await;
         assert_eq!(ran.code, 3, "{name}: {ran:?}");
         assert!(ran.out.contains("zone = \"Etc/GMT+7\""), "{name}: {ran:?}");
     }
+}
+
+#[tokio::test]
+async fn one_open_job_from_the_future_is_unknown_while_the_zone_is_only_assumed() {
+    for name in all_tables() {
+        let app = App::new(name, "UTC", "Asia/Seoul").await;
+        app.sql("select add_ready(1, 'mail', '3 h')").await;
+        let ran = app.run(&["check"]);
+        assert!(ran.code == 3 && ran.out.contains(&format!("set zone under [limits.{name}]")), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_row_from_the_future_is_no_doubt_if_it_is_done_or_no_zone_explains_it_or_the_zone_is_named() {
+    let app = App::new("oban", "UTC", "UTC").await;
+    app.sql("select add_done(5, 'mail'), add_scheduled(1, 'mail')").await;
+    let named = app.config("[limits.oban]\nzone = 'UTC'");
+    for (id, ahead, args) in [
+        (1, "6 h", &["check"][..]),
+        (6, "5 min", &["check"]),
+        (6, "2 days", &["check"]),
+        (6, "6 h", &["check", "--config", &named]),
+    ] {
+        app.sql(&format!(
+            "update oban_jobs set inserted_at = now() + case id - (select min(id) from oban_jobs) + 1
+               when {id} then interval '{ahead}' else interval '-3 h' end"
+        ))
+        .await;
+        let ran = app.run(args);
+        assert_eq!(ran.code, 0, "job {id}, {ahead}: {ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn rows_from_the_future_leave_late_jobs_critical() {
+    for name in all_tables() {
+        let app = App::new(name, "UTC", "UTC").await;
+        app.sql("select add_ready(20, 'mail', '2 h'); set timezone = 'Asia/Seoul'; select add_ready(3, 'mail', '3 h')")
+            .await;
+        let ran = app.run(&["check"]);
+        assert!(ran.code == 2 && ran.out.contains("zone"), "{name}: {ran:?}");
+        if name == "tasks" {
+            assert_eq!(app.own.run(&["check", "--table", "tasks"]).code, 2);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_job_that_is_late_in_a_western_zone_too_is_critical() {
+    for name in ["oban", "tasks"] {
+        let app = App::new(name, "UTC", "America/Phoenix").await;
+        app.sql("select add_ready(20, 'mail', '2 h')").await;
+        let ran = app.run_beside("select add_ready(1, 'mail', '0 s')", &["check"]).await;
+        assert!(ran.code == 2 && ran.out.contains("Etc/GMT+7"), "{name}: {ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn rows_from_the_future_end_no_page() {
+    const STOPPED: &str = r#"pgwake_alert_firing{queue="oban",alert="stopped",level="critical"}"#;
+    const UNKNOWN: &str = r#"pgwake_health_unknown{queue="oban"}"#;
+    let app = App::new("oban", "UTC", "UTC").await;
+    app.sql("select add_ready(20, 'mail', '2 h')").await;
+    let exporter = Exporter::start(app.own.db.conninfo(), &[]);
+    exporter.until("the page", |page| value(page, STOPPED) == Some(1.0)).await;
+    app.sql("set timezone = 'Asia/Seoul'; select add_ready(3, 'mail', '3 h')").await;
+    let page = exporter.until("the doubt", |page| value(page, UNKNOWN) == Some(1.0)).await;
+    let age = value(&page, r#"pgwake_oldest_ready_job_age_seconds{queue="oban"}"#);
+    assert!(value(&page, STOPPED) == Some(1.0) && age > Some(7_000.0), "{page}");
 }
 
 #[tokio::test]

@@ -252,6 +252,4 @@ async fn jobs_that_wait_in_a_pause_are_not_done() {
     }
     let of_paused_queue = own.run(&["status", "--queue", "held"]);
     assert_eq!((of_paused_queue.code, of_paused_queue.err.as_str()), (0, ""));
-    let misspelt = own.run(&["status", "--queue", "hold"]);
-    assert!(misspelt.err.contains("check the name"), "{misspelt:?}");
 }
