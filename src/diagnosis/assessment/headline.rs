@@ -264,6 +264,10 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     } else if let Some(end) = end.filter(|_| facts.waits().longest_s > facts.shortest_patience(None)) {
         let found = match empty_in_s(facts) <= Some(WORKED_OFF_WITHIN_S) {
             true => answer("catching-up", Reason::NothingFound, "catching up", detail),
+            // Its last jobs will be late.
+            false if empty_in_s(facts) > Some(facts.longest_wait_limit()) => {
+                answer("waiting", Reason::TooYoung, "waiting", detail)
+            }
             false => answer("healthy", Reason::NothingFound, "healthy", detail),
         };
         (found, format!("{} · {end}", three_facts(facts)))
