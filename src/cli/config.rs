@@ -5,6 +5,7 @@ use clap::Args;
 use super::options::settings;
 use super::{Connect, Outcome, print};
 use crate::config::Settings;
+use crate::text::error::hide_secrets;
 use crate::text::without_secrets;
 
 #[derive(Debug, Args)]
@@ -25,6 +26,7 @@ pub(super) fn run(connect: &Connect, args: &ConfigArgs) -> Outcome {
     let names: String = found.settings.targets.iter().map(|t| format!("# target @{}\n", t.name)).collect();
     let text = found.settings.to_toml();
     let body = text.split_once("\n\n").map_or(text.as_str(), |(_, body)| body);
-    // The command in `[worker]` may contain a password.
+    // The command in `[worker]` may contain a password or a token.
+    let body = hide_secrets(body);
     print(&without_secrets(&format!("# {path}{missing}\n{names}\n{body}")))
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::config::{open_private_log, state_file};
 use crate::model::BUILD;
+use crate::text::error::hide_secrets;
 use crate::text::{clean, without_secrets};
 
 /// Writes a line to standard error. Write errors are ignored, because there is nowhere to report them.
@@ -62,7 +63,7 @@ impl log::Log for LogFile {
     fn log(&self, record: &log::Record<'_>) {
         if self.enabled(record.metadata()) {
             let now = chrono::Utc::now().format("%Y-%m-%dT%H:%M:%S%.6fZ");
-            let text = clean(&without_secrets(&record.args().to_string()));
+            let text = clean(&without_secrets(&hide_secrets(&record.args().to_string())));
             let line = format!("{now} {:5} {}: {text}\n", record.level(), record.target());
             let _ = (&self.0).write_all(line.as_bytes());
         }

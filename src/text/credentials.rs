@@ -1,30 +1,18 @@
-//! Hides tokens and keys in text that leaves the team's screens, such as an error in a report.
+//! Hides keys in text that leaves the team's screens, such as an error in a report.
 
-use super::secret::without_secrets;
+use super::error::hide_secrets;
+use super::secret::HIDDEN;
 
-const HIDDEN: &str = "…";
-/// Parts of the names behind which a secret follows.
-const NAMES: [&str; 9] =
-    ["token", "secret", "apikey", "api_key", "api-key", "password", "authorization", "cookie", "signature"];
 /// A word of letters and digits that's at least this long looks like a key.
 const KEY_LENGTH: usize = 24;
 
-/// Hides passwords, the values of tokens and keys, and words that look like keys.
+/// Hides secrets, and also words that only look like keys.
 pub(crate) fn without_credentials(text: &str) -> String {
-    let text = without_secrets(text);
-    let is_in_word = |c: char| c.is_alphanumeric() || "_-.+%".contains(c);
-    let (mut out, mut expects_secret) = (String::with_capacity(text.len()), false);
-    let mut rest = text.as_str();
-    while !rest.is_empty() {
-        let (word, after) = rest.split_at(rest.find(|c| !is_in_word(c)).unwrap_or(rest.len()));
-        let (gap, after) = after.split_at(after.find(is_in_word).unwrap_or(after.len()));
-        let lower = word.to_lowercase();
-        let is_scheme = lower == "bearer" || lower == "basic" && expects_secret;
-        let is_secret = !is_scheme && (expects_secret || looks_like_key(word));
-        out.extend([if is_secret { HIDDEN } else { word }, gap]);
-        let is_named = NAMES.iter().any(|name| lower.ends_with(name)) && gap.contains(['=', ':']);
-        expects_secret = is_scheme || is_named && !gap.contains(HIDDEN);
-        rest = after;
+    let is_between = |c: char| !c.is_alphanumeric() && !"_-.+%".contains(c);
+    let mut out = String::with_capacity(text.len());
+    for piece in hide_secrets(text).split_inclusive(is_between) {
+        let word = piece.trim_end_matches(is_between);
+        out.extend([if looks_like_key(word) { HIDDEN } else { word }, &piece[word.len()..]]);
     }
     out
 }

@@ -164,7 +164,7 @@ fn is_word(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-fn leading(text: &str, fits: impl Fn(char) -> bool) -> &str {
+pub(super) fn leading(text: &str, fits: impl Fn(char) -> bool) -> &str {
     &text[..text.find(|c| !fits(c)).unwrap_or(text.len())]
 }
 

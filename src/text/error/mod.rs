@@ -2,19 +2,22 @@
 //! Frames don't count, so a deployment that moves a line doesn't start a new cause.
 //!
 //! Every function takes an error as it's stored, or an excerpt in which [`GAP`] stands for what was left out.
+//! None returns a secret, so every error that's shown, logged or recorded passes through here.
 
 mod codes;
 mod json;
 mod mask;
 mod quotes;
+mod secrets;
 #[cfg(test)]
 mod tests;
 mod trace;
 
+pub(crate) use secrets::hide_secrets;
 pub(crate) use trace::{GAP, INNER_MARKS, PYTHON_CHAIN, PYTHON_FRAME};
 
 use super::clean::{clean, clean_block};
-use super::secret::without_secrets;
+use secrets::hide_in_excerpt;
 use trace::Headline;
 
 /// Longest cause, in characters. It's shorter than what `clean` keeps, so a cause can be copied from the output.
@@ -45,13 +48,13 @@ pub(crate) fn headline(error: &str) -> String {
 
 /// One line for a list: the headline, or the start of the error if it begins with that.
 pub(crate) fn summary(error: &str) -> String {
-    let (headline, start) = (headline(error), clean(&without_secrets(error)));
+    let (headline, start) = (headline(error), clean(&hide_in_excerpt(error)));
     if start.starts_with(&headline) { start } else { headline }
 }
 
 /// The error with its line breaks, safe to show.
 pub(crate) fn in_full(error: &str) -> String {
-    clean_block(&without_secrets(&error.replace("\r\n", "\n")))
+    clean_block(&hide_in_excerpt(&error.replace("\r\n", "\n")))
 }
 
 /// Names the most common cause among errors. If its errors all have one headline, nothing is masked.
@@ -69,7 +72,7 @@ fn read(error: &str) -> Headline {
 }
 
 fn join(headline: &Headline, change: fn(&str) -> String) -> String {
-    let finish = |line: &str| without_secrets(&change(&one_line(line)));
+    let finish = |line: &str| change(&one_line(&hide_in_excerpt(line)));
     let outer = finish(&headline.outer);
     // JavaScript's plain `Error` adds nothing to the same message.
     let is_new = |inner: &String| !outer.contains(inner.strip_prefix("Error: ").unwrap_or(inner));

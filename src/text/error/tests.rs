@@ -138,15 +138,6 @@ fn ids_addresses_and_times_dont() {
 }
 
 #[test]
-fn no_form_of_an_error_shows_a_password() {
-    for error in ["no route to postgres://app:hunter@db/shop", "login with password=hunter failed"] {
-        for text in [cause_of(error), headline(error), summary(error), in_full(error)] {
-            assert!(!text.contains("hunter"), "{text}");
-        }
-    }
-}
-
-#[test]
 fn the_most_common_cause_is_masked_only_where_its_errors_differ() {
     let common = |errors: &[&str]| most_common(&errors.iter().map(|e| (*e).to_owned()).collect::<Vec<_>>());
     assert_eq!(common(&["full", "full", "no user 1", "no user 2", "no user 3"]).unwrap(), "no user *");

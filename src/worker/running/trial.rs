@@ -4,7 +4,8 @@ use super::exec::{Output, text_of};
 use crate::model::{ColumnChange, FirstJob};
 use crate::postgres::Session;
 use crate::queue::{Queue, RowExcerpt};
-use crate::text::{clean, without_secrets};
+use crate::text::clean;
+use crate::text::error::hide_secrets;
 use crate::worker::Summary;
 
 #[derive(Default)]
@@ -38,7 +39,7 @@ impl Trial {
         summary: &Summary,
     ) -> FirstJob {
         let why =
-            self.error.map_or_else(String::new, |error| format!(": {}", clean(&without_secrets(&error))));
+            self.error.map_or_else(String::new, |error| format!(": {}", clean(&hide_secrets(&error))));
         let Some(job) = self.job else {
             let outcome = if why.is_empty() {
                 "No due job was claimed.".to_owned()
@@ -60,9 +61,9 @@ impl Trial {
         };
         let outcome = format!("Job {} of {} {what}.", clean(&job.id), queue.name());
         let mut report = FirstJob { outcome, is_done: summary.done > 0, ..FirstJob::default() };
-        report.stdout = without_secrets(text_of(&self.output.stdout).trim());
+        report.stdout = hide_secrets(text_of(&self.output.stdout).trim());
         if report.is_done {
-            report.stderr = without_secrets(text_of(&self.output.stderr).trim());
+            report.stderr = hide_secrets(text_of(&self.output.stderr).trim());
         }
         let after = match session {
             Some(session) => queue.row_excerpt(session, &job.id).await.ok(),
@@ -84,8 +85,8 @@ fn compare(report: &mut FirstJob, queue: &Queue, before: &RowExcerpt, after: &Ro
         let is_payload = queue.work_profile().columns.payload.as_ref() == Some(&before.column);
         let show = |json: &str| match serde_json::from_str::<String>(json) {
             _ if is_payload && json != "null" => "(hidden)".to_owned(),
-            Ok(text) => clean(&without_secrets(&text)),
-            Err(_) => clean(&without_secrets(json)),
+            Ok(text) => clean(&hide_secrets(&text)),
+            Err(_) => clean(&hide_secrets(json)),
         };
         if before == after {
             report.unchanged.push(column);

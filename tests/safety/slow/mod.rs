@@ -1,4 +1,5 @@
-//! Hostile text and other people's code.
+//! Hostile text, secrets in errors, and other people's code.
 
 mod hostile;
+mod secrets;
 mod traps;

@@ -69,7 +69,7 @@ async fn a_guessed_table_has_causes_with_whole_examples() {
     assert_grouped(&causes);
     let example = causes[0]["example"].as_str().unwrap();
     assert!(example.starts_with("Traceback (most recent call last):\n  File"), "{example}");
-    assert!(example.contains("\nshop.CardDeclined: order 40") && (7_000..8_200).contains(&example.len()));
+    assert!(example.contains("\nshop.CardDeclined: order 40") && (6_900..8_200).contains(&example.len()));
     let job = scene.run(&["job", causes[0]["example_id"].as_str().unwrap()]).out;
     assert!(job.contains("worker    web-1\n"), "{job}");
     assert!(job.contains("it has failed: shop.CardDeclined: order 40"), "{job}");

@@ -1,0 +1,83 @@
+//! A secret in a job's error reaches no output.
+
+use std::fs::read_to_string;
+
+use crate::exporter::Exporter;
+use crate::program::{Screen, run, state_dir};
+use crate::support::queue::{ask, migrated, run as sql};
+use crate::support::{DEADLINE, wait_until};
+
+/// Part of every secret.
+const SECRET: &str = "sesame";
+const ERROR: &str = r#"Refused: {"password":"sesame1"} Bearer sesame2 at /v1?api_key=sesame3 amqp://app:sesame4@mq/ for good"#;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_output_has_the_secrets_of_a_stored_error() {
+    let db = migrated().await;
+    let (client, at) = (db.connect().await, db.conninfo());
+    let jobs = format!(
+        "insert into pgwake.jobs (job_type, status, attempts, last_error, started_at, finished_at)
+         select 'sync', 'failed', 5, '{ERROR}', now(), now() from generate_series(1, 40);
+         insert into pgwake.jobs (job_type, attempts, last_error, run_at) values ('sync', 1, '{ERROR}', now() + '1 h')"
+    );
+    sql(&client, &jobs).await;
+    let folder = tempfile::tempdir().unwrap();
+    let recording = folder.path().join("recording").display().to_string();
+    let mut screen = Screen::start(&[at, "--queue", "jobs", "--record", &recording], &[], (160, 40));
+    let exporter = Exporter::start(at, &[]);
+
+    let mut outputs = Vec::new();
+    for command in [
+        "check",
+        "status",
+        "status --json",
+        "status --markdown",
+        "job 1",
+        "job 1 --json",
+        "job --list --state failed",
+        "job --list --json",
+        "job --find sesame",
+        "job failures",
+        "job failures --json",
+    ] {
+        let args: Vec<&str> = command.split(' ').chain(["-d", at, "--queue", "jobs"]).collect();
+        let ran = run(&args, &[("PGWAKE_LOG", "trace")], "");
+        // What follows the secrets stays, and a search goes by the stored text.
+        let is_cut = command.contains("--list") || command.contains("--find");
+        assert!(ran.out.contains(if is_cut { "Refused" } else { "for good" }), "{command}: {ran:?}");
+        outputs.push(ran.out + &ran.err);
+    }
+    screen.wait_for("Refused");
+    screen.press("f");
+    wait_until("the recording", DEADLINE, async || {
+        read_to_string(&recording).ok().filter(|r| r.contains("Refused"))
+    })
+    .await;
+    screen.press("q");
+    screen.end();
+    outputs.push(String::from_utf8_lossy(&screen.raw()).into_owned());
+    outputs.push(exporter.until("the failures", |page| page.contains("failing")).await);
+    outputs.push(read_to_string(&recording).unwrap());
+
+    let given_up = run(&["job", "give-up", "41", "-d", at, "--queue", "jobs", "--yes"], &[], "");
+    let undone = crate::program::undo(&given_up.err);
+    assert_eq!(ask(&client, "select last_error from pgwake.jobs where id = 41").await.unwrap(), ERROR);
+    outputs.push(format!("{given_up:?} {undone:?}"));
+    outputs
+        .extend(["pgwake.log", "releases.log"].map(|name| read_to_string(state_dir().join(name)).unwrap()));
+    for output in outputs {
+        for number in 1..=4 {
+            assert!(!output.contains(&format!("{SECRET}{number}")), "{output}");
+        }
+    }
+}
+
+#[test]
+fn the_printed_configuration_hides_a_token_of_the_command() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("config.toml");
+    let command = r#"["curl", "-H", "Authorization: Bearer sesame", "--token", "sesame", "--fail"]"#;
+    std::fs::write(&file, format!("[worker]\ncommand = {command}\n")).unwrap();
+    let shown = run(&["config", "--config", file.to_str().unwrap()], &[], "");
+    assert!(shown.out.contains(&command.replace(SECRET, "…")), "{shown:?}");
+}
