@@ -36,9 +36,6 @@ pub use ssl::{Roots, Tls};
 use crate::model::KEYWORDS;
 use crate::text::clean;
 
-const UNCHECKED: &str = "the connection is encrypted, but the server's certificate isn't checked, because there is no \
-    root certificate; add sslrootcert=FILE or sslrootcert=system";
-
 /// Owners whose tables a powerful role may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TrustedOwners {
@@ -197,11 +194,6 @@ impl Conninfo {
             listen: None,
             origin: None,
         };
-        if let Some(weaker) = s.without_roots().filter(|_| conninfo.tls.roots == Roots::Unknown) {
-            let mut conninfo = Self::from_settings(&weaker, env)?;
-            conninfo.warnings.push(UNCHECKED.to_owned());
-            return Ok(conninfo);
-        }
         conninfo.settings.extend(found);
         if s.get("password").is_none() {
             let usual = || Some(PathBuf::from(env("HOME").filter(|h| !h.is_empty())?).join(".pgpass"));

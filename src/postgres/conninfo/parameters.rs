@@ -13,8 +13,8 @@ pub(super) struct Parameters<'a> {
     /// What other spellings of `sslmode` ask for. A driver may ignore them, so they never weaken another parameter.
     at_least: Option<SslMode>,
     has_mode: bool,
-    /// Whether `ssl` asks for a check of the certificate only by a driver's default.
-    checks_if_it_can: bool,
+    /// Whether `ssl` is the switch of Ecto or node-postgres, which check the server against the system's root certificates.
+    checks_with_system_roots: bool,
     /// Hosts that came with their ports, and an empty port for those that didn't.
     hosts: Vec<HostAndPort>,
 }
@@ -32,7 +32,7 @@ impl<'a> Parameters<'a> {
             by_switch: None,
             at_least: None,
             has_mode: false,
-            checks_if_it_can: false,
+            checks_with_system_roots: false,
             hosts: Vec::new(),
         }
     }
@@ -40,14 +40,15 @@ impl<'a> Parameters<'a> {
     /// `place` names the parameter in errors, because its own name may be a part of a password.
     pub(super) fn set(&mut self, key: &str, value: String, place: &str) -> Result<(), ConninfoError> {
         match dialects::squash(key).as_str() {
-            "ssl" => {
-                let mode = self.switch(&value, place)?;
-                let is_a_switch = ["true", "1", ""].contains(&value.to_ascii_lowercase().as_str());
-                self.checks_if_it_can = mode == Some(SslMode::VerifyFull)
-                    && is_a_switch
-                    && (self.scheme != Scheme::Jdbc || value == "1");
-                self.by_switch = self.by_switch.max(mode);
+            // Only node-postgres has this value.
+            "ssl" if value == "1" => self.checks_with_system_roots = true,
+            "ssl"
+                if self.scheme == Scheme::Ecto
+                    && (value.is_empty() || value.eq_ignore_ascii_case("true")) =>
+            {
+                self.checks_with_system_roots = true;
             }
+            "ssl" => self.by_switch = self.by_switch.max(self.switch(&value, place)?),
             "sslmode" if key == "sslmode" || self.scheme == Scheme::List => self.set_mode(value)?,
             "sslmode" => self.at_least = self.at_least.max(Some(mode(&value, place)?)),
             // With this, node-postgres reads `sslmode` as libpq does, but it still never falls back to plain text.
@@ -72,12 +73,9 @@ impl<'a> Parameters<'a> {
 
     /// The mode for a value of `ssl`. To switch it off asks for nothing: JDBC then still prefers TLS.
     fn switch(&self, value: &str, place: &str) -> Result<Option<SslMode>, ConninfoError> {
-        let checks_server = matches!(self.scheme, Scheme::Jdbc | Scheme::Ecto);
         Ok(match value.to_ascii_lowercase().as_str() {
             "false" | "0" => None,
-            "true" | "" if checks_server => Some(SslMode::VerifyFull),
-            // Only node-postgres has this value.
-            "1" if !self.has_mode => Some(SslMode::VerifyFull),
+            "true" | "" if self.scheme == Scheme::Jdbc => Some(SslMode::VerifyFull),
             _ => Some(mode(value, place)?),
         })
     }
@@ -108,10 +106,12 @@ impl<'a> Parameters<'a> {
         if let Some(mode) = wanted.max(known) {
             self.settings.set("sslmode", mode.word().to_owned(), Source::Conninfo)?;
         }
-        // The drivers of Ecto and Node have root certificates of their own. Services that lack one here must keep running.
-        let stated = self.at_least.max(known).unwrap_or(SslMode::Require);
-        if self.checks_if_it_can && self.by_switch.is_some() && stated <= SslMode::Require {
-            self.settings.allow_without_roots(SslMode::Require.word());
+        // `sslmode=require` is the way to do without the check. Of the two drivers, only node-postgres heeds `disable`.
+        let is_waived = known == Some(SslMode::Require)
+            || known == Some(SslMode::Disable) && self.scheme != Scheme::Ecto;
+        if self.checks_with_system_roots && !is_waived {
+            self.settings.set("sslmode", SslMode::VerifyFull.word().to_owned(), Source::Conninfo)?;
+            self.settings.imply_system_roots();
         }
         Ok(())
     }

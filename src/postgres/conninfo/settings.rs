@@ -102,8 +102,8 @@ struct Given {
     keyword: &'static Keyword,
     value: String,
     source: Source,
-    /// For `sslmode`: the mode to use instead if there is no root certificate.
-    without_roots: Option<&'static str>,
+    /// For `sslmode`: whether the system's root certificates count if no others are found.
+    has_system_roots: bool,
 }
 
 impl Settings {
@@ -142,23 +142,19 @@ impl Settings {
             ));
         }
         self.0.retain(|given| given.keyword.name != name);
-        self.0.push(Given { keyword, value, source, without_roots: None });
+        self.0.push(Given { keyword, value, source, has_system_roots: false });
         Ok(())
     }
 
-    /// Lets the present `sslmode` give way to `mode` if no root certificate is found.
-    pub(super) fn allow_without_roots(&mut self, mode: &'static str) {
+    /// Lets the present `sslmode` check the server against the system's root certificates, if no others are found.
+    pub(super) fn imply_system_roots(&mut self) {
         for given in self.0.iter_mut().filter(|given| given.keyword.name == "sslmode") {
-            given.without_roots = Some(mode);
+            given.has_system_roots = true;
         }
     }
 
-    /// The settings that apply without a root certificate. `None` if they're the same.
-    pub(super) fn without_roots(&self) -> Option<Self> {
-        let mut weaker = self.clone();
-        let given = weaker.0.iter_mut().find(|given| given.without_roots.is_some())?;
-        given.value = given.without_roots.take()?.to_owned();
-        Some(weaker)
+    pub(super) fn implies_system_roots(&self) -> bool {
+        self.0.iter().any(|given| given.has_system_roots)
     }
 
     /// Sets a keyword unless it's already set.

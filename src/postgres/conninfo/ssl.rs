@@ -12,6 +12,8 @@ pub enum Roots {
     File(PathBuf),
     /// Certificates of the operating system: `sslrootcert=system`.
     System,
+    /// Certificates of the operating system, because an application's `ssl=true` means those.
+    ImpliedSystem,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,7 +70,11 @@ impl Tls {
         let roots = match s.get("sslrootcert") {
             Some("system") => Roots::System,
             Some(file) => Roots::File(file.into()),
-            None => usual("sslrootcert", "root.crt").map_or(Roots::Unknown, Roots::File),
+            None => match usual("sslrootcert", "root.crt") {
+                Some(file) => Roots::File(file),
+                None if s.implies_system_roots() => Roots::ImpliedSystem,
+                None => Roots::Unknown,
+            },
         };
         let mode = read_mode(s, &roots)?;
         let (min, max) = versions(s)?;
@@ -77,7 +83,7 @@ impl Tls {
         if is_direct && mode < SslMode::Require {
             return err(format!("{} direct needs sslmode=require or stricter", s.locate("sslnegotiation")));
         }
-        Ok(Self {
+        let tls = Self {
             cert_mode: read_cert_mode(s)?,
             is_direct,
             sends_name: !is_other(s, "sslsni", "1", "0")?,
@@ -97,7 +103,13 @@ impl Tls {
             max,
             channel_binding: choose(s, "channel_binding", &ChannelBinding::ALL, ChannelBinding::word)?
                 .unwrap_or(ChannelBinding::Prefer),
-        })
+        };
+        // A command that pgwake prints has `sslmode=verify-full` for the switch, and so it needs this setting.
+        if tls.roots == Roots::ImpliedSystem {
+            let value = "system".to_owned();
+            found.push(Setting { keyword: "sslrootcert", value, source: Source::Conninfo, note: None });
+        }
+        Ok(tls)
     }
 }
 

@@ -17,6 +17,9 @@ use crate::postgres::conninfo::{Roots, SslMode, Tls};
 use crate::postgres::error::Error;
 
 /// Checks that the server has the private key of its certificate, and with `trust` also the certificate itself.
+const IMPLIED_ROOTS: &str =
+    "the system's; name another with sslrootcert=FILE, or add sslmode=require to encrypt without a check";
+
 #[derive(Debug)]
 pub(super) struct Verifier {
     pub algorithms: WebPkiSupportedAlgorithms,
@@ -42,16 +45,18 @@ impl Trust {
             Roots::File(path) => {
                 (files::read_certificates("root certificate", path)?, path.display().to_string())
             }
-            Roots::System | Roots::Unknown => {
+            Roots::System | Roots::ImpliedSystem | Roots::Unknown => {
+                let source =
+                    if tls.roots == Roots::ImpliedSystem { IMPLIED_ROOTS } else { "sslrootcert=system" };
                 let mut found = rustls_native_certs::load_native_certs();
                 found.certs.retain(|certificate| anchor_from_trusted_cert(certificate).is_ok());
                 if found.certs.is_empty() {
-                    let why = found.errors.first().map(|e| format!(" ({e})")).unwrap_or_default();
+                    let why = found.errors.first().map(|e| format!(": {e}")).unwrap_or_default();
                     return Err(Error::Tls(format!(
-                        "sslrootcert=system: the system has no certificates{why}; install ca-certificates"
+                        "no root certificate was found ({source}){why}; install ca-certificates"
                     )));
                 }
-                (found.certs, "sslrootcert=system".to_owned())
+                (found.certs, source.to_owned())
             }
         };
         let (intermediates, roots) = all.into_iter().partition(|certificate| {

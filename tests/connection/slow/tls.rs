@@ -384,6 +384,30 @@ fn sslrootcert_system_uses_the_system_trust_store() {
     assert!(stranger.err.contains("sslrootcert=system"), "{}", stranger.err);
 }
 
+#[test]
+fn an_applications_ssl_switch_checks_the_server_against_the_systems_roots() {
+    let s = secure();
+    let at = format!("postgres:{PASSWORD}@127.0.0.1:{}/postgres", s.port);
+    for string in [format!("ecto://{at}?ssl=true"), format!("postgres://{at}?ssl=1")] {
+        let migrate = |more: &str, system: &str| {
+            program::run(&["migrate", &format!("{string}{more}")], &[("SSL_CERT_FILE", system)], "")
+        };
+        let stranger = migrate("", &s.other);
+        assert_eq!((stranger.code, stranger.err.lines().count()), (1, 1), "{stranger:?}");
+        for part in ["certificate was refused", "sslrootcert=FILE", "sslmode=require"] {
+            assert!(stranger.err.contains(part), "{stranger:?}");
+        }
+        let own_root = format!("&sslrootcert={}", s.root);
+        for ran in
+            [migrate("", &s.root), migrate(&own_root, &s.other), migrate("&sslmode=require", &s.other)]
+        {
+            assert_eq!((ran.code, ran.err.as_str()), (0, ""), "{ran:?}");
+        }
+        // A root that was named replaces the system's.
+        assert_eq!(migrate(&format!("&sslrootcert={}", s.other), &s.root).code, 1);
+    }
+}
+
 #[tokio::test]
 async fn require_auth_and_sslcertmode_hold_inside_tls() {
     let s = secure();
