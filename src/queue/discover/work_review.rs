@@ -74,9 +74,8 @@ impl Queue {
         action: JobAction,
     ) -> Result<Option<WriteReview>, Error> {
         let Some(mut table) = self.written_table(session, false).await? else { return Ok(None) };
-        let refusal = table.unknown(session, WriteNeed::Action(action)).await?;
+        let refusal = table.unknown(session, WriteNeed::Action(action)).await?.or(self.zone_warning());
         let mut review = WriteReview { refusal, ..WriteReview::default() };
-        review.warnings.extend(self.zone_warning());
         let at = match action {
             JobAction::Release => Transition::Release,
             JobAction::Retry => Transition::Retry,
@@ -116,7 +115,6 @@ impl Queue {
         let comparison =
             Box::pin(Comparison::read(session, table.sql(), &table.sql().worker_transitions())).await?;
         let general = std::mem::take(&mut review.warnings);
-        review.warnings.extend(self.zone_warning());
         review.warnings.extend(self.policy_warning(session).await);
         if prunes || table.layout.deletes_done() {
             for key in &table.shape.cascades {
@@ -126,7 +124,7 @@ impl Queue {
                 )));
             }
         }
-        let mut refusals = Vec::new();
+        let mut refusals = Vec::from_iter(self.zone_warning());
         for difference in &comparison.differences {
             let text = difference.describe();
             match difference.harm {
@@ -134,9 +132,7 @@ impl Queue {
                 Harm::WrongZone => {
                     refusals.push(format!("{text}; set zone {}", zone_setting(self.profile())))
                 }
-                Harm::Rejected if table.layout.strict && difference.at != Transition::Release => {
-                    refusals.push(text)
-                }
+                Harm::Rejected if difference.at != Transition::Release => refusals.push(text),
                 Harm::Rejected | Harm::StillWaits | Harm::Likely => review.warnings.push(sentence(&text)),
                 Harm::Slight => review.notes.push(sentence(&text)),
             }

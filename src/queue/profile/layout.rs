@@ -118,7 +118,7 @@ pub struct Layout {
     pub(in crate::queue) order: Values,
     #[serde(default)]
     pub(in crate::queue) writes: Writes,
-    /// Whether a worker invents no word for running, and doesn't start if the table would reject a write.
+    /// Whether a worker invents no word for running.
     #[serde(default)]
     pub(in crate::queue) strict: bool,
     pub(in crate::queue) late_result: Option<String>,

@@ -312,7 +312,7 @@ impl Draft {
             match key.split_once('.') {
             _ if self.why_key.contains_key(key) => self.why_key.get(key).cloned(),
             None if key == "strict" && layout.strict => Some(
-                "pgwake's worker writes no status that it would have to guess, and doesn't start if the table rejects its writes."
+                "pgwake's worker writes no status that it would have to guess."
                     .into(),
             ),
             None if key == "order" => {

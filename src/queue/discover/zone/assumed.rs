@@ -12,7 +12,7 @@ use crate::text::clean;
 pub(in crate::queue) struct AssumedZone {
     /// For the verdict, if waits or lease ends depend on the assumption.
     pub remark: Option<String>,
-    /// For whoever writes, if the profile names a zone for only some of the columns.
+    /// Why nothing may be written, if the profile names a zone for only some of the columns.
     pub warning: Option<String>,
     is_confirmed: Arc<AtomicBool>,
 }
@@ -76,7 +76,7 @@ fn zone_of<'a>(table: LayoutSql<'a>, column: &Column, server_zone: &'a str) -> &
     if let Clock::Zone(zone) = table.clock(column) { zone } else { server_zone }
 }
 
-/// A warning about the unnamed columns that aren't read in the zone of the named one.
+/// Names the unnamed columns that aren't read in the zone of the named one.
 fn left_out(
     table: LayoutSql<'_>,
     named: &Column,
@@ -92,8 +92,8 @@ fn left_out(
     let zone = zone_of(table, named, server_zone);
     let names: Vec<&str> = others.iter().map(|column| column.name.as_str()).collect();
     Some(clean(&format!(
-        "The profile has {} in {zone}, but no time zone for {}, so {assumed} is assumed. If that's wrong, jobs run \
-         twice or hours late. Add zone = \"{zone}\" at the top of the profile, or name each column under [times].",
+        "the profile has {} in {zone}, but no time zone for {}, and if {assumed} is wrong there, jobs run twice or \
+         hours late; add zone = \"{zone}\" at the top of the profile, or name each column under [times]",
         named.name,
         names.join(", ")
     )))

@@ -203,6 +203,21 @@ async fn a_missing_word_is_named_unless_a_usual_one_may_stand_in() {
 }
 
 #[tokio::test]
+async fn no_job_runs_if_a_constraint_would_reject_every_result() {
+    let jobs = "insert into tasks select from generate_series(1, 3)";
+    for (word, runs) in [("ok", false), ("lost", true)] {
+        let own = Own::new(&format!(
+            "{BARE} {jobs}; alter table tasks add constraint words check (status <> '{word}')"
+        ))
+        .await;
+        let (ran, ids) =
+            own.drain(&own.profile(&format!("table = 'tasks'\n{WORDS}")), "echo $PGWAKE_JOB_ID >>$0");
+        assert_eq!((ran.code == 0, ids.lines().count()), (runs, if runs { 3 } else { 0 }), "{ran:?}");
+        assert_eq!(ran.err.contains("the constraint words rejects it"), !runs, "{ran:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_refused_result_stops_the_worker_which_names_the_jobs_that_ran() {
     let trigger = |body: &str| {
         format!(
@@ -211,7 +226,6 @@ async fn a_refused_result_stops_the_worker_which_names_the_jobs_that_ran() {
         )
     };
     for (refusal, why) in [
-        ("alter table tasks add check (status <> 'ok')".to_owned(), "23514"),
         (trigger("raise 'no provider'"), "no provider"),
         (trigger("raise insufficient_privilege"), "42501"),
         (trigger("return null"), "skipped the update"),

@@ -271,19 +271,22 @@ async fn a_verdict_says_that_its_zone_is_assumed_until_it_is_named_or_shown() {
 }
 
 #[tokio::test]
-async fn a_profile_that_leaves_the_lease_in_another_zone_gets_a_warning() {
-    const WARNING: &str = "no time zone for locked_until";
+async fn a_profile_that_leaves_the_lease_in_another_zone_writes_nothing() {
+    const REFUSAL: &str = "no time zone for locked_until";
     let sql = format!("{OWN_TABLE}; alter table tasks add locked_until timestamp, add token uuid");
     let own = Own::in_zone("UTC", &sql).await;
     let columns = "[columns]\nid = 'id'\nlocked_until = 'locked_until'\nlease_token = 'token'";
     let text = OWN_PROFILE.replace("[columns]", columns)
         + "\nrunning = 'running'\ndone = 'done'\nfailed = 'failed'\n\
            [times]\nrun_at = 'Asia/Seoul'\ncreated_at = 'Asia/Seoul'";
-    for (top, warns) in [("", true), ("zone = 'Asia/Seoul'", false)] {
+    for (top, is_refused) in [("", true), ("zone = 'Asia/Seoul'", false)] {
         let profile = own.profile(&format!("{top}\n{text}"));
         let checked = own.ok(&["profile", "check", &profile]);
-        assert_eq!(checked.matches(WARNING).count(), usize::from(warns), "{checked}");
+        assert_eq!(checked.contains(REFUSAL), is_refused, "{checked}");
         let (ran, _) = own.drain(&profile, "true");
-        assert_eq!((ran.code, ran.err.contains(WARNING)), (0, warns), "{ran:?}");
+        assert_eq!((ran.code != 0, ran.err.contains(REFUSAL)), (is_refused, is_refused), "{ran:?}");
+        own.execute("insert into tasks (status, run_at, created_at) values ('failed', now(), now())").await;
+        let retried = own.run(&["job", "retry", "--all", "--yes", "--profile", &profile]);
+        assert_eq!(retried.err.contains(REFUSAL), is_refused, "{retried:?}");
     }
 }
