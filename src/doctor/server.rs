@@ -58,8 +58,11 @@ pub(super) async fn encryption(session: &Session) -> Result<Check, Error> {
         return Ok(Check::pass(CHECK, format!("{version}{reach}")));
     }
     if let Some(why) = &own.why_fell_back {
-        return Ok(Check::warn(CHECK, format!("none, because TLS failed: {why}"))
-            .advice("sslmode=require forbids plain text"));
+        return Ok(Check::warn(
+            CHECK,
+            format!("none, because the server refused the login with TLS: {why}"),
+        )
+        .advice("sslmode=require forbids plain text"));
     }
     let behind = if server_sees_tls { "; a proxy or pooler encrypts the rest of the way" } else { "" };
     Ok(if own.is_local {

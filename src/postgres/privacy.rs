@@ -28,7 +28,7 @@ pub(super) fn warn_of_plain_text(place: &str, why: &str) {
         return;
     }
     let text = format!(
-        "the connection to {place} isn't encrypted, because TLS failed: {why}. sslmode=require forbids plain text"
+        "the connection to {place} isn't encrypted, because the server refused the login with TLS: {why}. sslmode=require forbids plain text"
     );
     match LISTENER.get() {
         Some(tell) => tell(&text),

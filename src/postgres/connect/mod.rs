@@ -50,12 +50,21 @@ struct Failure {
     message: String,
     sqlstate: Option<String>,
     encrypted: bool,
+    /// Whether the server offered TLS, and the handshake failed.
+    is_of_handshake: bool,
     mismatch: Option<Mismatch>,
 }
 
 impl Failure {
     fn new(kind: FailureKind, message: impl Into<String>) -> Self {
-        Self { kind, message: clean(&message.into()), sqlstate: None, encrypted: false, mismatch: None }
+        Self {
+            kind,
+            message: clean(&message.into()),
+            sqlstate: None,
+            encrypted: false,
+            is_of_handshake: false,
+            mismatch: None,
+        }
     }
 
     fn io(e: io::Error) -> Self {
@@ -66,18 +75,22 @@ impl Failure {
         Self { encrypted: true, ..Self::new(FailureKind::Tls, message) }
     }
 
+    fn of_handshake(message: impl Into<String>) -> Self {
+        Self { is_of_handshake: true, ..Self::tls(message) }
+    }
+
     fn of_mismatch(mismatch: Mismatch) -> Self {
-        Self { mismatch: Some(mismatch), ..Self::tls(mismatch.to_string()) }
+        Self { mismatch: Some(mismatch), ..Self::of_handshake(mismatch.to_string()) }
     }
 
     /// Whether to retry with TLS after a plaintext attempt, or vice versa. Manual: `sslmode`.
+    ///
+    /// Unlike in libpq, a failed handshake allows no plain text, because pgwake's TLS lacks keys and ciphers that psql has.
     fn allows_other_encryption(&self, encryption: Encryption) -> bool {
         let definite = matches!(self.sqlstate.as_deref(), Some("53300" | "57P03" | "3D000"));
-        match self.kind {
-            FailureKind::Tls => encryption == Encryption::Preferred,
-            FailureKind::Refused => !definite && (encryption != Encryption::Preferred || self.encrypted),
-            _ => false,
-        }
+        self.kind == FailureKind::Refused
+            && !definite
+            && (encryption != Encryption::Preferred || self.encrypted)
     }
 
     /// Whether to give up without trying the remaining hosts.
@@ -264,7 +277,12 @@ async fn connect_address(
             Err(failed) if before.is_none() && failed.allows_other_encryption(*encryption) => {
                 before = Some(failed)
             }
-            Err(failed) => return Err(combine(before, failed)),
+            Err(mut failed) => {
+                if failed.is_of_handshake && *encryption == Encryption::Preferred {
+                    failed.message += "; to connect without encryption, set sslmode=disable";
+                }
+                return Err(combine(before, failed));
+            }
         }
     }
     Err(before.unwrap_or_else(|| Failure::new(FailureKind::Lost, "no address")))

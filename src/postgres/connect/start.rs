@@ -120,8 +120,13 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         }
         return match of_rustls {
             // our own verifier's message, without the prefix that rustls adds
-            Some(rustls::Error::General(why)) => Failure::tls(why),
-            _ => Failure::tls(why.to_string()),
+            Some(rustls::Error::General(why)) => Failure::of_handshake(why),
+            Some(_) => Failure::of_handshake(why.to_string()),
+            // The server may have gone down just then, so the next host gets its turn.
+            None => Failure {
+                kind: FailureKind::Lost,
+                ..Failure::of_handshake(format!("the TLS handshake was cut off: {why}"))
+            },
         };
     }
     let failed = |kind: FailureKind, message: &str| Failure {
@@ -129,6 +134,7 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         message: message.to_owned(),
         sqlstate: None,
         encrypted,
+        is_of_handshake: false,
         mismatch: None,
     };
     let of_stream = e.source().and_then(|inner| inner.downcast_ref::<io::Error>()?.get_ref());
@@ -156,7 +162,7 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         return failed(FailureKind::Refused, why);
     }
     let kind = if loss.sqlstate.is_some() { FailureKind::Refused } else { FailureKind::Lost };
-    Failure { kind, message: loss.message, sqlstate: loss.sqlstate, encrypted, mismatch: None }
+    Failure { sqlstate: loss.sqlstate, ..failed(kind, &loss.message) }
 }
 
 /// Attempts that sslmode allows, in order.

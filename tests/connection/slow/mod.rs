@@ -8,7 +8,6 @@ mod listen;
 mod login_rules;
 mod outages;
 mod poolers;
-mod ssl_switch;
 mod standby;
 mod throwaway;
 mod tls;

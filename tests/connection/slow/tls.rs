@@ -429,26 +429,48 @@ async fn require_auth_and_sslcertmode_hold_inside_tls() {
 }
 
 #[tokio::test]
-async fn plain_text_after_a_failed_handshake_comes_with_the_reason() {
-    let shown = Authority::new("ca").issue(&Wanted { common_name: "db", ..Wanted::default() });
-    for (settings, reason) in [
-        (&[("ssl_ecdh_curve", "secp521r1")][..], "no common curve"),
-        (
-            &[("ssl_max_protocol_version", "TLSv1.2"), ("ssl_ciphers", "ECDHE-ECDSA-AES128-SHA256")],
-            "no common cipher",
-        ),
+async fn a_failed_handshake_never_ends_in_plain_text() {
+    let usual = Authority::new("ca").issue(&Wanted { common_name: "db", ..Wanted::default() });
+    let files = Files::new();
+    openssl(
+        &files,
+        "req -x509 -nodes -days 2 -subj /CN=db -newkey ec -pkeyopt ec_paramgen_curve:P-521 -keyout key -out cert",
+    );
+    let read = |name: &str| std::fs::read_to_string(files.path(name)).unwrap();
+    let unusual = Issued { cert: read("cert"), key: read("key"), ..self_signed(&Wanted::default()) };
+    let old_cipher =
+        [("ssl_max_protocol_version", "TLSv1.2"), ("ssl_ciphers", "ECDHE-ECDSA-AES128-SHA256")];
+    for (shown, settings, reason) in [
+        (&unusual, &[][..], "no common kind of key"),
+        (&usual, &[("ssl_ecdh_curve", "secp521r1")], "no common curve"),
+        (&usual, &old_cipher, "no common cipher"),
     ] {
-        let server = serve_with(&shown, None, settings);
+        let server = serve_with(shown, None, settings);
         let line = refused(&to(server.port(), "postgres", "sslmode=require")).await;
-        assert!(line.contains(reason), "{line}");
-        let text = to(server.port(), "postgres", "");
-        let ran = crate::program::run(&["migrate", &text], &[], "");
-        assert!(ran.code == 0 && ran.err.lines().count() == 1 && ran.err.contains(reason), "{ran:?}");
-        let report = crate::checkup::doctor(&text, &[]);
-        report.trouble("encryption", reason);
-        let screen = crate::program::Screen::start(&["-d", &text], &[], (80, 24));
-        screen.wait(reason, |text| {
-            text.lines().next().is_some_and(|top| top.contains(&format!("not encrypted: {reason}")))
-        });
+        assert!(line.contains(reason) && !line.contains("sslmode=disable"), "{line}");
+        let line = refused(&to(server.port(), "postgres", "")).await;
+        assert!(line.contains(reason) && line.contains("sslmode=disable"), "{line}");
+        assert_eq!(let_in(&to(server.port(), "postgres", "sslmode=disable")).await, None);
     }
+}
+
+#[tokio::test]
+async fn the_next_host_is_tried_if_one_goes_down_during_the_handshake() {
+    use std::io::{Read, Write};
+    let dying = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let ports = format!("port={},{}", dying.local_addr().unwrap().port(), secure().port);
+    std::thread::spawn(move || {
+        let (mut socket, _) = dying.accept().unwrap();
+        socket.read_exact(&mut [0; 8]).unwrap();
+        socket.write_all(b"S").unwrap();
+    });
+    assert!(let_in(&to(0, "postgres", &format!("host=127.0.0.1,127.0.0.1 {ports}"))).await.is_some());
+}
+
+#[test]
+fn plain_text_for_a_role_that_may_not_use_tls_comes_with_the_reason() {
+    let text = to(secure().port, "only_plain", "");
+    crate::checkup::doctor(&text, &[]).trouble("encryption", "refused the login with TLS");
+    let ran = program::run(&["status", &text], &[], "");
+    assert_eq!(ran.err.matches("isn't encrypted").count(), 1, "{ran:?}");
 }
