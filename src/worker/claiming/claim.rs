@@ -9,7 +9,7 @@ use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, Job, JobFilter, Mark, 
 use crate::worker::finishing::inflight::{Stage, cleanup_time};
 use crate::worker::row_lock::{Taken, Watch, default_time_limit};
 use crate::worker::run::{CONTENDED_PAUSE, HandlerResult, Run};
-use crate::worker::running::exec::TRIAL_OUTPUT;
+use crate::worker::running::output::TRIAL_OUTPUT;
 use crate::worker::running::row_file::ROW;
 use crate::worker::served_queue::ServedQueue;
 use crate::worker::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};

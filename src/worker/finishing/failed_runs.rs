@@ -4,7 +4,8 @@ use super::drain_tally::DrainTally;
 use super::inflight::Key;
 use crate::model::{DrainEvent, FailedRuns, UnrecordedFailure};
 use crate::queue::Failure;
-use crate::text::{clean, without_secrets};
+use crate::text::clean;
+use crate::text::error::hide_secrets;
 use crate::worker::policy::Brake;
 use crate::worker::run::Run;
 use crate::worker::running::handler::HandlerError;
@@ -37,7 +38,7 @@ impl Run {
             queue: queue.name().to_owned(),
             job_type: (streak.is_of_type && has_types).then(|| job_type.to_owned()),
             jobs: streak.jobs,
-            error: without_secrets(&error.to_string()),
+            error: hide_secrets(&error.to_string()),
             ..FailedRuns::default()
         };
         self.stop_for_failed_runs(*at, runs);
@@ -54,7 +55,7 @@ impl Run {
         }
         let runs = FailedRuns {
             queue: served.queue.name().to_owned(),
-            error: without_secrets(error),
+            error: hide_secrets(error),
             are_scattered: true,
             ..FailedRuns::default()
         };
@@ -69,7 +70,7 @@ impl Run {
     /// Stops at a failure if nothing in the table would show it, or if nobody has said what becomes of its job.
     pub(super) fn check_failure(&mut self, at: usize, Failure { id, error, .. }: &Failure) {
         let queue = &self.served[at].queue;
-        let error = || clean(&without_secrets(error));
+        let error = || clean(&hide_secrets(error));
         if !queue.records_failures() {
             let job = UnrecordedFailure { queue: queue.name().to_owned(), id: id.clone(), error: error() };
             let why = format!(

@@ -1,6 +1,5 @@
 //! The handler that runs a command for each job.
 
-use std::collections::VecDeque;
 use std::env;
 use std::ffi::{OsStr, OsString};
 use std::io::ErrorKind;
@@ -9,14 +8,14 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use rustix::fs::{Access, access};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::handler::{Handler, HandlerError};
+use super::output::{Output, TRIAL_OUTPUT, Tail, read_tail, text_of};
 use super::process_group::{self, Groups};
 use super::row_file;
 use crate::queue::Job;
@@ -28,8 +27,6 @@ use crate::worker::row_lock::APPLICATION_NAME;
 const LATER: i32 = 75;
 /// Exit status of a command that doesn't know the type of the job.
 const UNKNOWN_TYPE: i32 = 76;
-/// Bytes that are kept from the end of standard error.
-const TAIL: usize = 1900;
 
 /// The reason why a command can't be run at all.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -54,7 +51,7 @@ pub enum ExecError {
 /// | 0 | The job is done. |
 /// | 75 | The job is deferred. The attempt doesn't count. |
 /// | 76 | The command doesn't know this type of job, and leaves it to other workers. |
-/// | any other, or a signal | The attempt failed. The end of standard error is stored as the error. |
+/// | any other, or a signal | The attempt failed. The end of standard error is stored as the error, without its secrets. |
 ///
 /// The process group gets TERM at the deadline, at shutdown, and when the lease is lost. KILL follows two seconds later,
 /// or after a quarter of the lease if that's less.
@@ -193,36 +190,6 @@ impl Handler for Exec {
     }
 }
 
-/// The last [`TAIL`] bytes of an output.
-pub(crate) type Tail = Arc<Mutex<VecDeque<u8>>>;
-
-#[derive(Clone, Default)]
-pub(crate) struct Output {
-    pub stdout: Tail,
-    pub stderr: Tail,
-}
-
-tokio::task_local! {
-    /// Where a trial gets the output of its job.
-    pub(crate) static TRIAL_OUTPUT: Output;
-}
-
-pub(super) fn text_of(tail: &Tail) -> String {
-    let bytes: Vec<u8> = tail.lock().iter().copied().collect();
-    // The tail may begin in the middle of a character.
-    clean_block(String::from_utf8_lossy(&bytes).trim_start_matches('\u{FFFD}'))
-}
-
-async fn read_tail(mut from: impl AsyncRead + Unpin, tail: Tail) {
-    let mut buffer = [0; 4096];
-    while let Ok(n @ 1..) = from.read(&mut buffer).await {
-        let mut tail = tail.lock();
-        tail.extend(&buffer[n.saturating_sub(TAIL)..n]);
-        let surplus = tail.len().saturating_sub(TAIL);
-        tail.drain(..surplus);
-    }
-}
-
 fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), HandlerError> {
     let status =
         status.map_err(|e| HandlerError::new(format!("could not find out how the command ended: {e}")))?;
@@ -242,11 +209,11 @@ fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), Ha
     Err(HandlerError::new(with_stderr(&how, tail)))
 }
 
-/// Appends the tail of standard error to `what`, truncated to the length that the queue stores.
+/// Appends the tail of standard error to `what`.
 fn with_stderr(what: &str, tail: &Tail) -> String {
-    match text_of(tail).trim() {
+    match text_of(tail).as_str() {
         "" => what.to_owned(),
-        text => format!("{what}: {}", &text[text.ceil_char_boundary(text.len().saturating_sub(TAIL))..]),
+        text => format!("{what}: {text}"),
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub(super) mod exec;
 pub(super) mod handler;
+pub(super) mod output;
 mod process_group;
 pub(super) mod row_file;
 pub(super) mod trial;

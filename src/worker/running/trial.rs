@@ -1,6 +1,6 @@
 //! A worker's run of only one job, and what that did to the job's row.
 
-use super::exec::{Output, text_of};
+use super::output::{Output, text_of};
 use crate::model::{ColumnChange, FirstJob};
 use crate::postgres::Session;
 use crate::queue::{Queue, RowExcerpt};
@@ -61,9 +61,9 @@ impl Trial {
         };
         let outcome = format!("Job {} of {} {what}.", clean(&job.id), queue.name());
         let mut report = FirstJob { outcome, is_done: summary.done > 0, ..FirstJob::default() };
-        report.stdout = hide_secrets(text_of(&self.output.stdout).trim());
+        report.stdout = text_of(&self.output.stdout);
         if report.is_done {
-            report.stderr = hide_secrets(text_of(&self.output.stderr).trim());
+            report.stderr = text_of(&self.output.stderr);
         }
         let after = match session {
             Some(session) => queue.row_excerpt(session, &job.id).await.ok(),

@@ -72,6 +72,22 @@ async fn no_output_has_the_secrets_of_a_stored_error() {
     }
 }
 
+#[tokio::test]
+async fn the_worker_neither_stores_nor_logs_the_secrets_of_its_command() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    sql(&client, "insert into pgwake.jobs (job_type, max_attempts) values ('sync', 1)").await;
+    // The first token is longer than what's stored, so its name isn't in that part.
+    let error = format!("token={} {ERROR}", SECRET.repeat(400));
+    let work = ["work", "-d", db.conninfo(), "--queue", "jobs", "--until-empty"];
+    let command = ["--", "sh", "-c", "printenv ERROR >&2; false"];
+    let ran = run(&[&work[..], &command].concat(), &[("ERROR", &error)], "");
+    let stored = ask(&client, "select last_error from pgwake.jobs").await.unwrap();
+    for text in [stored, ran.out + &ran.err] {
+        assert!(text.contains("for good") && !text.contains(SECRET), "{text}");
+    }
+}
+
 #[test]
 fn the_printed_configuration_hides_a_token_of_the_command() {
     let folder = tempfile::tempdir().unwrap();
