@@ -228,7 +228,8 @@ async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview,
         all.warnings.extend(review.warnings);
         all.unchecked = review.unchecked;
     } else {
-        all.warnings.extend(queue.zone_warning());
+        all.warnings
+            .extend(queue.zone_warning().map(|why| format!("pgwake only watches this table: {why}.")));
     }
     for action in JobAction::ALL.into_iter().filter(|action| queue.action_refusal(*action).is_none()) {
         let review = queue.review_action(session, action).await?.unwrap_or_default();

@@ -74,6 +74,12 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
             ))?;
         }
     }
+    for backlog in &mut backlogs {
+        let is_empty = backlog.causes.value().is_some_and(|found| found.causes.is_empty());
+        if is_empty && sampler.may_hide_rows(&backlog.queue).await? {
+            backlog.causes = Reading::unknown(Trouble::hidden_rows());
+        }
+    }
     let lack_in = |backlog: &Backlog| sampler.queue(&backlog.queue)?.lack_of(Fact::Failures).map(clean);
     if args.json {
         let all: Vec<_> = backlogs

@@ -134,6 +134,16 @@ pub(super) async fn run(
             Err(e) => unread.push(format!("{}: can't search: {}", queue.name(), e.details())),
         }
     }
+    if all.iter().all(|listed| listed.jobs.is_empty()) && unread.is_empty() {
+        for queue in &queues {
+            if queue.may_hide_rows(&session).await? {
+                unread.push(format!(
+                    "{}: no job was found, but row security may hide some from this role",
+                    queue.name()
+                ));
+            }
+        }
+    }
     let mut advice = Vec::new();
     if all.iter().all(|listed| listed.jobs.is_empty()) && unread.is_empty() {
         if !full_types.is_empty() && meant_type.is_none() {

@@ -313,6 +313,12 @@ impl SlowSampler {
         }
     }
 
+    pub(crate) async fn may_hide_rows(&mut self, name: &str) -> Result<bool, Error> {
+        let (session, queue) = self.find_queue(name).await?;
+        let may_hide = queue.may_hide_rows(session).await;
+        self.drop_if_lost(may_hide)
+    }
+
     /// Why a lease of this queue that reads as expired may be live.
     pub(crate) async fn lease_doubt(&mut self, name: &str) -> Result<LeaseDoubt, Error> {
         let (session, queue) = self.find_queue(name).await?;

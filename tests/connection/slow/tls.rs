@@ -442,8 +442,8 @@ async fn a_failed_handshake_never_ends_in_plain_text() {
         [("ssl_max_protocol_version", "TLSv1.2"), ("ssl_ciphers", "ECDHE-ECDSA-AES128-SHA256")];
     for (shown, settings, reason) in [
         (&unusual, &[][..], "no common kind of key"),
-        (&usual, &[("ssl_ecdh_curve", "secp521r1")], "no common curve"),
-        (&usual, &old_cipher, "no common cipher"),
+        (&usual, &[("ssl_ecdh_curve", "secp521r1")][..], "no common curve"),
+        (&usual, &old_cipher[..], "no common cipher"),
     ] {
         let server = serve_with(shown, None, settings);
         let line = refused(&to(server.port(), "postgres", "sslmode=require")).await;

@@ -129,3 +129,28 @@ async fn a_worker_warns_of_a_policy_that_limits_its_claims() {
         assert_eq!(warnings(), 0, "{table}");
     }
 }
+
+#[tokio::test]
+async fn jobs_that_row_security_hides_are_not_said_to_be_absent() {
+    const COMMANDS: [[&str; 2]; 2] = [["job", "--list"], ["job", "failures"]];
+    let own = Own { db: migrated().await };
+    let name = format!("{}_reader", own.db.name);
+    own.execute(&format!(
+        "create role {name} login; grant usage on schema pgwake to {name};
+         grant select on all tables in schema pgwake to {name}; alter table pgwake.jobs enable row level security"
+    ))
+    .await;
+    let role = Role { own: &own, conninfo: format!("{} user={name}", own.db.conninfo()), profile: "jobs" };
+    for command in COMMANDS {
+        let ran = role.run(&command, &[]);
+        assert!(
+            ran.code == 1 && ran.err.contains("row security") && !ran.out.contains("no job"),
+            "{ran:?}"
+        );
+    }
+    own.execute("create policy open on pgwake.jobs using (true)").await;
+    for command in COMMANDS {
+        let ran = role.run(&command, &[]);
+        assert!(ran.code == 0 && ran.out.contains("no job"), "{ran:?}");
+    }
+}
