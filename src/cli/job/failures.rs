@@ -13,7 +13,7 @@ use crate::postgres::Session;
 use crate::queue::{Fact, Queue, SearchLimits};
 use crate::sampler::SlowSampler;
 use crate::search::{TimeRange, parse_moment};
-use crate::text::{clean, count, counted, quote_shell};
+use crate::text::{clean, count, counted, shell_command};
 
 #[derive(Debug, Args)]
 pub struct FailuresArgs {
@@ -251,7 +251,8 @@ fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
     if let Some(id) =
         found.causes.iter().find_map(|cause| cause.example.as_ref().and(cause.example_id.as_ref()))
     {
-        text += &format!("to see the first error in full: pgwake job {}{options}\n", quote_shell(id));
+        text +=
+            &format!("to see the first error in full: {}\n", shell_command("pgwake job", &[id], options));
     }
     text
 }
