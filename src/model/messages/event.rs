@@ -246,8 +246,6 @@ pub enum Event {
     /// New entries of the audit tables, oldest first. The first such event may be empty, and shows that there are tables.
     #[doc(hidden)]
     Audited(Vec<Audited>),
-    /// The plan of a claim. Only old recordings have it.
-    Plan(serde_json::Value),
 }
 
 /// A handler that the configuration file names, or that a person has typed.

@@ -199,7 +199,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Handler(handler) => ask = on_handler(app, handler, now),
         Event::LastHour(hour) => on_last_hour(app, *hour, now),
         Event::Audited(entries) => on_audited(app, &entries, now),
-        Event::Note(_) | Event::Plan(_) => {}
+        Event::Note(_) => {}
     }
     if app.frozen.is_none() && !is_unlogged {
         arrange(app, List::Events);
