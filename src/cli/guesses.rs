@@ -71,6 +71,12 @@ pub(super) fn about_command(word: &str, rest: &[String]) -> Option<String> {
     let is_secret = |arg: &String| holds_secret(arg) || arg.starts_with("--password");
     let rest = if rest.iter().any(is_secret) { &[] } else { rest };
     if let Some(start) = found.command.strip_suffix("{typed}") {
+        // Otherwise the suggestion would repeat an option that doesn't exist.
+        if let Some(whole) =
+            rest.iter().filter_map(|arg| find(OPTIONS, arg)).find(|it| it.command == RELEASE)
+        {
+            return Some(whole.advice("", ""));
+        }
         let arguments: String = rest.iter().map(|arg| format!(" {}", quote_shell(&clean(arg)))).collect();
         return Some(format!("to {}: {start}{word}{arguments}", found.aim));
     }

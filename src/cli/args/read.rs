@@ -261,6 +261,7 @@ mod tests {
             ("release 7 --live -d shop", "to change jobs: pgwake job release 7 --live -d shop"),
             ("leases --json", "pgwake job leases --json"),
             ("retry 7 -d postgres://me:secret@db-1/shop", "pgwake job retry"),
+            ("release --stuck", "pgwake job release --live --worker NAME"),
             ("why 7", "pgwake job 7"),
             ("job release --holder w1", "--worker NAME"),
             ("job release --stuck", "pgwake job release --live --worker NAME"),
