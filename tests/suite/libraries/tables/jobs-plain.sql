@@ -4,7 +4,7 @@
 -- changes: Release Retry GiveUp RunNow Undo Work
 -- writes Release: locked_by=null locked_until=null
 -- writes Release Retry: status=ready
--- writes Release Retry RunNow: run_at=now
+-- writes Retry RunNow: run_at=now
 -- writes Retry: max_attempts=4 finished_at=null
 -- writes GiveUp: status=failed last_error=* finished_at=now
 -- lacks Worker LeaseEnd: state <> 'running'
