@@ -56,7 +56,7 @@ pub fn child() {
     let mut app = fixtures::connected(fixtures::setup());
     update(&mut app, Msg::Resize(SIZE.0, SIZE.1), now_at(0.3));
     for second in 1..=SECONDS {
-        fixtures::send(&mut app, second as f64, Event::Sample(Box::new(sample(second))));
+        fixtures::send(&mut app, second as f64, Message::Sample(Box::new(sample(second))));
         if second.is_multiple_of(10) {
             screenshot::screen(&mut app, SIZE, now_at(second as f64 + 0.2), &theme);
         }

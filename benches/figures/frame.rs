@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use pgwake::config::keys::Key;
-use pgwake::model::{Event, Reading};
+use pgwake::model::{Message, Reading};
 use pgwake::tui::state::{Msg, update};
 use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
@@ -25,12 +25,12 @@ pub fn all() {
     let rows = (0..500).map(|i| fixtures::worker_row(&format!("worker-{i}"), END, 1)).collect();
     s.workers = Reading::exact(rows, s.taken_at);
     s.sessions = Reading::exact(fixtures::sessions(), s.taken_at);
-    fixtures::send(&mut app, END as f64, Event::Sample(Box::new(s.clone())));
-    fixtures::send(&mut app, END as f64, Event::Backlog(Box::new(fixtures::some_backlog(END))));
+    fixtures::send(&mut app, END as f64, Message::Sample(Box::new(s.clone())));
+    fixtures::send(&mut app, END as f64, Message::Backlog(Box::new(fixtures::some_backlog(END))));
     update(&mut app, Msg::Resize(200, 60), end());
     let theme = Theme::load("dark").unwrap();
     let take_in = |_| {
-        let (mut app, event) = (app.clone(), Event::Sample(Box::new(s.clone())));
+        let (mut app, event) = (app.clone(), Message::Sample(Box::new(s.clone())));
         let began = Instant::now();
         fixtures::send(&mut app, END as f64, event);
         began.elapsed()

@@ -34,14 +34,14 @@ const LOADS: [(&str, &str); 3] = [
 ];
 
 /// The events of second `t` of the hour.
-fn second(load: &str, t: u64) -> Vec<Event> {
+fn second(load: &str, t: u64) -> Vec<Message> {
     let mut out = Vec::new();
     let mut outbox = fixtures::quiet(t);
     outbox.queue = "outbox".into();
     let (leases, workers, sessions, wakes) = match load {
         "idle" => {
-            out.push(Event::Sample(Box::new(fixtures::quiet(t))));
-            out.push(Event::Sample(Box::new(outbox)));
+            out.push(Message::Sample(Box::new(fixtures::quiet(t))));
+            out.push(Message::Sample(Box::new(outbox)));
             return out;
         }
         "busy" => (40_u64, 12_u64, 4, 40),
@@ -67,29 +67,29 @@ fn second(load: &str, t: u64) -> Vec<Event> {
         one
     });
     s.sessions = Reading::exact(all.collect(), s.taken_at);
-    out.push(Event::Sample(Box::new(s)));
-    out.push(Event::Sample(Box::new(outbox)));
+    out.push(Message::Sample(Box::new(s)));
+    out.push(Message::Sample(Box::new(outbox)));
     for i in 0..4 {
-        out.push(Event::Wake(Wake::new("pgwake_work", wakes / 4)));
+        out.push(Message::Wake(Wake::new("pgwake_work", wakes / 4)));
         let reason = ScanReason::Notify;
         let queue = || "jobs".to_owned();
-        out.push(Event::Worker(WorkerEvent::Claim {
+        out.push(Message::Worker(WorkerEvent::Claim {
             queue: queue(),
             outcome: ClaimOutcome::Got,
             jobs: 10,
             ms: 0.4 + (t % 9 + i) as f64,
         }));
-        out.push(Event::Worker(WorkerEvent::Drained { queue: queue(), reason, jobs: 10 }));
+        out.push(Message::Worker(WorkerEvent::Drained { queue: queue(), reason, jobs: 10 }));
     }
     if t.is_multiple_of(15) {
-        out.push(Event::Backlog(Box::new(fixtures::some_backlog(t))));
+        out.push(Message::Backlog(Box::new(fixtures::some_backlog(t))));
     }
     if t.is_multiple_of(600) {
         let message = "terminating connection due to administrator command".to_owned();
         let loss = ErrorDetails { sqlstate: Some("57P01".into()), message };
-        out.push(Event::Listen(Listen::Down { loss, up_ms: 600_000 }));
+        out.push(Message::Listen(Listen::Down { loss, up_ms: 600_000 }));
         let phases = Phases { connected_ms: 12, listening_ms: 20 };
-        out.push(Event::Listen(Listen::Up {
+        out.push(Message::Listen(Listen::Up {
             pid: 4101,
             channels: vec!["pgwake_work".into()],
             phases,
@@ -97,7 +97,7 @@ fn second(load: &str, t: u64) -> Vec<Event> {
         }));
     }
     if load == "maximal" {
-        out.push(Event::Note(Note {
+        out.push(Message::Note(Note {
             warn: true,
             text: format!("job {t} failed: {}", "much text ".repeat(40)),
         }));
@@ -173,11 +173,11 @@ pub fn all() {
 fn replayed(load: &str) {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut writer = Writer::new(BufWriter::new(file.reopen().unwrap()), &fixtures::setup()).unwrap();
-    let mut write = |at: f64, event: Event| {
+    let mut write = |at: f64, event: Message| {
         let now = now_at(at);
         writer.write(&Stamped { mono_ms: now.mono.as_millis() as u64, wall: now.wall, event }).unwrap();
     };
-    write(0.1, Event::Link(Link::Up(Box::new(fixtures::server()))));
+    write(0.1, Message::Link(Link::Up(Box::new(fixtures::server()))));
     for t in 1..=HOUR {
         second(load, t).into_iter().for_each(|event| write(t as f64, event));
     }

@@ -13,7 +13,7 @@ use super::logging::Writer;
 use super::options::{hints, settings};
 use super::signals::{Request, SAME_REQUEST, Signals};
 use super::{Connect, Failure, Options, Outcome, print, print_err, unnamed_queue};
-use crate::model::{Event, Sink};
+use crate::model::{Message, MessageSink};
 use crate::postgres::Backoff;
 use crate::queue::QueueError;
 use crate::text::{count, counted, parse_time};
@@ -191,9 +191,9 @@ fn what_is_left(summary: &Summary, until_empty: bool) -> Option<String> {
     })
 }
 
-fn log_events(writer: Writer) -> Arc<dyn Sink> {
+fn log_events(writer: Writer) -> Arc<dyn MessageSink> {
     let log = Mutex::new(export::Log::default());
-    Arc::new(move |event: Event| {
+    Arc::new(move |event: Message| {
         if let Some(line) = log.lock().line(&event) {
             writer.log(line);
         }
@@ -229,7 +229,7 @@ struct Worker {
     queues: Vec<String>,
     policy: Policy,
     handler: JobHandler,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     writer: Writer,
 }
 

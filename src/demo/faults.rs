@@ -9,7 +9,7 @@ use super::deploy::BROKEN_TYPE;
 use super::producers::{Producer, committed};
 use super::workers::{FIRST, SECOND, Workers, crash_publisher};
 use super::{Demo, DemoError, Halt};
-use crate::model::{Event, Fault, Guide, Injection, InjectionStage};
+use crate::model::{Fault, Guide, Injection, InjectionStage, Message};
 use crate::postgres::{Purpose, Session};
 use crate::queue;
 use crate::text::{age, counted};
@@ -46,7 +46,7 @@ impl Demo {
 
     fn announce(&self, injection: Injection, text: &str) {
         let injection = Injection { at: Some(Utc::now()), ..injection };
-        self.emit(Event::Guide(Guide::of_injection(injection, text.to_owned())));
+        self.emit(Message::Guide(Guide::of_injection(injection, text.to_owned())));
     }
 
     /// Whether choosing this fault now ends it.

@@ -8,7 +8,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use super::producers::{self, Controls, Producer};
 use super::shared_server::{SharedServer, install_queues};
 use super::{DemoError, Options, worker_settings};
-use crate::model::Event;
+use crate::model::Message;
 use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::{self, profile::Profile};
 use crate::worker::{self, Practice, Setup, Stop};
@@ -68,8 +68,8 @@ impl FleetDemo {
                 settings: worker_settings(super::DemoOptions::default().fallback),
                 until_empty: false,
             };
-            let (handler, sink) = (Practice::Simulate { pace: 100 }, Arc::new(|_: Event| {}));
-            let work = worker::run(setup, handler, None, sink, stopped.clone());
+            let (handler, sink) = (Practice::Simulate { pace: 100 }, Arc::new(|_: Message| {}));
+            let work = worker::run_with_messages(setup, handler, None, sink, stopped.clone());
             tasks.spawn(async { _ = work.await });
         }
         queue::drop_database(&admin, TEMPLATE).await?;

@@ -39,7 +39,7 @@ pub use server::{Halt, Options, Server};
 pub use standby::Standby;
 
 use crate::config;
-use crate::model::{Event, Fault, LastHour, Sink};
+use crate::model::{Fault, LastHour, Message, MessageSink};
 use crate::postgres::{self, Conninfo, ConninfoError};
 use crate::queue::QueueError;
 use crate::queue::profile::{Profile, ProfileError};
@@ -69,7 +69,7 @@ pub struct DemoOptions {
     /// How long a lesson waits for each thing that it expects.
     pub lesson_patience: Duration,
     /// Receives notes, such as a crashed worker.
-    pub sink: Option<Arc<dyn Sink>>,
+    pub sink: Option<Arc<dyn MessageSink>>,
 }
 
 impl Default for DemoOptions {
@@ -155,7 +155,7 @@ impl Demo {
                 let reported = Some(past::add(&session, past_rate).await?);
                 let hour = LastHour { queue: "jobs".to_owned(), reported, ..LastHour::default() };
                 if let Some(sink) = &options.sink {
-                    sink.emit(Event::LastHour(Box::new(hour)));
+                    sink.emit(Message::LastHour(Box::new(hour)));
                 }
             }
         }

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::DemoError;
 use super::scheduler::{RECURRING_TYPE, Scheduler};
-use crate::model::{Event, Moments, POISON, Sink, Step, TimedStep, Who};
+use crate::model::{Message, MessageSink, Moments, POISON, Step, TimedStep, Who};
 use crate::postgres::{Backoff, Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{NewJob, Queue, enqueue_one_by_one};
@@ -156,7 +156,7 @@ pub(super) async fn produce(
     conninfo: Conninfo,
     profiles: [Profile; 2],
     controls: Arc<Controls>,
-    sink: Option<Arc<dyn Sink>>,
+    sink: Option<Arc<dyn MessageSink>>,
 ) {
     let mut backoff = Backoff::default();
     let began = Instant::now();
@@ -195,10 +195,10 @@ pub(super) async fn produce(
 }
 
 /// The event for a producer that commits jobs. The server is local, so it shares our clock.
-pub(super) fn committed(jobs: u64, wakeups: u64) -> Event {
+pub(super) fn committed(jobs: u64, wakeups: u64) -> Message {
     let step = Step::Committed { jobs, wakeups };
     let moments = vec![TimedStep { at: Utc::now(), step }];
-    Event::Moments(Moments { queue: "jobs".to_owned(), who: Who::Producer, moments })
+    Message::Moments(Moments { queue: "jobs".to_owned(), who: Who::Producer, moments })
 }
 
 #[derive(Debug, Default)]

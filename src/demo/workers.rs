@@ -13,7 +13,7 @@ use super::deploy::Deploy;
 use super::producers::{Producer, is_topic};
 use super::{DemoError, DemoOptions};
 use crate::config;
-use crate::model::{Event, LOST_LISTEN, Lesson, Listen, Note, Sink};
+use crate::model::{LOST_LISTEN, Lesson, Listen, Message, MessageSink, Note};
 use crate::postgres::{Conninfo, ListenConfig, ListenState, Listener, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Job, Leased};
@@ -70,13 +70,13 @@ impl WorkerConfig {
     }
 
     /// A sink that only reports a lost LISTEN session, as a note. Other events would seem to be the embedded worker's.
-    fn worker_sink(&self, name: &str) -> Arc<dyn Sink> {
+    fn worker_sink(&self, name: &str) -> Arc<dyn MessageSink> {
         let (name, config) = (name.to_owned(), self.clone());
-        Arc::new(move |event: Event| match event {
-            Event::Listen(Listen::Down { loss, .. }) => {
+        Arc::new(move |event: Message| match event {
+            Message::Listen(Listen::Down { loss, .. }) => {
                 config.warn(format!("{name} {LOST_LISTEN}: {loss}"))
             }
-            Event::Listen(Listen::Up { pid, .. }) if name == SECOND => {
+            Message::Listen(Listen::Up { pid, .. }) if name == SECOND => {
                 config.second_listener.store(pid, Ordering::Relaxed);
             }
             _ => {}
@@ -115,7 +115,7 @@ impl WorkerConfig {
 
     fn warn(&self, text: String) {
         if let Some(sink) = &self.options.sink {
-            sink.emit(Event::Note(Note { warn: true, text }));
+            sink.emit(Message::Note(Note { warn: true, text }));
         }
     }
 }
@@ -233,8 +233,13 @@ async fn keep_running(
             _ = stopped.wait_for(|stop| *stop) => return None,
         };
         let handler = config.deploy.handler(pace);
-        let run =
-            worker::run(config.setup(name), handler, listener, config.worker_sink(name), stopped.clone());
+        let run = worker::run_with_messages(
+            config.setup(name),
+            handler,
+            listener,
+            config.worker_sink(name),
+            stopped.clone(),
+        );
         match run.await {
             Ok(summary) => return Some(summary.given_back),
             Err(error) => config.warn(format!("{name} could not start: {error}")),
@@ -256,7 +261,13 @@ async fn keep_crashing(
         setup.settings.lease = config.short_lease();
         // Run the worker in its own task: aborting the task simulates kill -9.
         let mut task = JoinSet::new();
-        task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(&name), stopped.clone()));
+        task.spawn(worker::run_with_messages(
+            setup,
+            handler.clone(),
+            None,
+            config.worker_sink(&name),
+            stopped.clone(),
+        ));
         let mut request = None;
         tokio::select! {
             reply = requests.recv() => match reply {
@@ -306,7 +317,7 @@ pub(super) async fn crash_publisher(
     setup.settings.eager = true;
     let (_stop, stopped) = Stop::new();
     let mut task = JoinSet::new();
-    task.spawn(worker::run(setup, handler.clone(), None, config.worker_sink(name), stopped));
+    task.spawn(worker::run_with_messages(setup, handler.clone(), None, config.worker_sink(name), stopped));
     let end = Instant::now() + PUBLISHES_WITHIN;
     while published() == 0 && Instant::now() < end {
         producer.add_messages(MESSAGES).await?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::owner::Owner;
 use crate::export::event_text;
-use crate::model::{Check, Event};
+use crate::model::{Check, Message};
 use crate::postgres::{self, Conninfo, Error, Session, sqlstate};
 use crate::queue::Queue;
 use crate::sampler::server_figures;
@@ -63,7 +63,7 @@ pub(super) async fn test_wakeup(
     } else {
         Check::pass("pooler", if session.is_behind_pooler() { "in session mode" } else { "none" })
     });
-    let long = probe.others.into_iter().filter_map(|wake| event_text(&Event::Wake(wake)));
+    let long = probe.others.into_iter().filter_map(|wake| event_text(&Message::Wake(wake)));
     let advice = "if your workers read the job from the table, send only 'ready'";
     out.extend(long.map(|text| Check::warn("payloads", text).advice(advice)));
     Ok(out)

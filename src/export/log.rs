@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use crate::model::{
-    BudgetState, ClaimOutcome, Event, Link, Listen, Reconnected, ScanReason, Wake, WorkerEvent, lease_lost,
+    BudgetState, ClaimOutcome, Link, Listen, Message, Reconnected, ScanReason, Wake, WorkerEvent,
+    lease_lost,
 };
 use crate::text::{age, count, counted};
 
@@ -31,14 +32,16 @@ struct Claimed {
 
 impl Log {
     /// The line for an event, if it's worth one.
-    pub fn line(&mut self, event: &Event) -> Option<String> {
+    pub fn line(&mut self, event: &Message) -> Option<String> {
         self.line_at(event, Instant::now())
     }
 
-    fn line_at(&mut self, event: &Event, now: Instant) -> Option<String> {
+    fn line_at(&mut self, event: &Message, now: Instant) -> Option<String> {
         match event {
-            Event::Worker(WorkerEvent::Drained { queue, .. }) => return self.claimed(queue, 0, true, now),
-            Event::Worker(WorkerEvent::Claim {
+            Message::Worker(WorkerEvent::Drained { queue, .. }) => {
+                return self.claimed(queue, 0, true, now);
+            }
+            Message::Worker(WorkerEvent::Claim {
                 queue,
                 outcome: ClaimOutcome::Got | ClaimOutcome::Empty,
                 jobs,
@@ -48,9 +51,9 @@ impl Log {
         }
         let line = event_text(event)?;
         let is_problem = match event {
-            Event::Listen(Listen::Retry { .. }) | Event::Link(Link::Retry { .. }) => true,
-            Event::Worker(WorkerEvent::Claim { .. } | WorkerEvent::ClaimFailed { .. }) => true,
-            Event::Note(note) => note.warn,
+            Message::Listen(Listen::Retry { .. }) | Message::Link(Link::Retry { .. }) => true,
+            Message::Worker(WorkerEvent::Claim { .. } | WorkerEvent::ClaimFailed { .. }) => true,
+            Message::Note(note) => note.warn,
             _ => false,
         };
         if is_problem {
@@ -84,35 +87,35 @@ impl Log {
 }
 
 /// The log text for an event. `None` for high-frequency events and user actions.
-pub fn event_text(event: &Event) -> Option<String> {
+pub fn event_text(event: &Message) -> Option<String> {
     let seconds = |ms: &u64| if *ms < 100 { format!("{ms}ms") } else { age(*ms as f64 / 1e3) };
     Some(match event {
-        Event::Link(Link::Up(s)) => format!("connected to {} (PostgreSQL {})", s.address, s.version),
-        Event::Link(Link::Down(loss)) => format!("connection lost: {loss}"),
-        Event::Link(Link::Retry { after_ms, loss, .. }) => {
+        Message::Link(Link::Up(s)) => format!("connected to {} (PostgreSQL {})", s.address, s.version),
+        Message::Link(Link::Down(loss)) => format!("connection lost: {loss}"),
+        Message::Link(Link::Retry { after_ms, loss, .. }) => {
             format!("can't connect: {loss}; next attempt in {}", seconds(after_ms))
         }
-        Event::Listen(Listen::Up { channels, phases, again, .. }) => {
+        Message::Listen(Listen::Up { channels, phases, again, .. }) => {
             let (on, took) = (name_channels(channels), seconds(&phases.listening_ms));
             match again {
                 true => format!("listening again on {on}, {took} after the loss"),
                 false => format!("listening on {on}, confirmed after {took}"),
             }
         }
-        Event::Listen(Listen::Down { loss, up_ms }) => {
+        Message::Listen(Listen::Down { loss, up_ms }) => {
             format!("listener lost after {}: {loss}", seconds(up_ms))
         }
-        Event::Listen(Listen::Retry { after_ms, loss, .. }) => {
+        Message::Listen(Listen::Retry { after_ms, loss, .. }) => {
             format!("can't listen: {loss}; next attempt in {}", seconds(after_ms))
         }
-        Event::Listen(Listen::Deaf { why }) => format!("wake-ups can't arrive here, polling only: {why}"),
-        Event::Listen(Listen::Off) => "no wake-up channel is configured, polling only".to_owned(),
-        Event::Wake(Wake { channel, too_long: Some(bytes), .. }) => format!(
+        Message::Listen(Listen::Deaf { why }) => format!("wake-ups can't arrive here, polling only: {why}"),
+        Message::Listen(Listen::Off) => "no wake-up channel is configured, polling only".to_owned(),
+        Message::Wake(Wake { channel, too_long: Some(bytes), .. }) => format!(
             "a notification on {channel} carries {} bytes; in your own code, send 128 at most, and no personal data",
             count(*bytes as u64)
         ),
-        Event::Worker(event) => return worker_text(event),
-        Event::Note(note) => note.text.clone(),
+        Message::Worker(event) => return worker_text(event),
+        Message::Note(note) => note.text.clone(),
         _ => return None,
     })
 }
@@ -207,9 +210,9 @@ mod tests {
     use super::*;
     use crate::model::{ErrorDetails, Note};
 
-    fn claim(jobs: u64) -> Event {
+    fn claim(jobs: u64) -> Message {
         let outcome = if jobs > 0 { ClaimOutcome::Got } else { ClaimOutcome::Empty };
-        Event::Worker(WorkerEvent::Claim { queue: "jobs".into(), outcome, jobs, ms: 1.0 })
+        Message::Worker(WorkerEvent::Claim { queue: "jobs".into(), outcome, jobs, ms: 1.0 })
     }
 
     #[test]
@@ -221,7 +224,7 @@ mod tests {
             let jobs = if tenths < 300 { 2 } else { 0 };
             lines.extend(log.line_at(&claim(jobs), now));
             let (queue, reason) = ("jobs".into(), ScanReason::Notify);
-            lines.extend(log.line_at(&Event::Worker(WorkerEvent::Drained { queue, reason, jobs }), now));
+            lines.extend(log.line_at(&Message::Worker(WorkerEvent::Drained { queue, reason, jobs }), now));
         }
         let sums = ["jobs: 2 jobs claimed", "jobs: 200 jobs claimed", "jobs: 200 jobs claimed"];
         assert_eq!(lines[..3], sums);
@@ -233,8 +236,8 @@ mod tests {
         let (mut log, began) = (Log::default(), Instant::now());
         let lines = [0, 1, 59, 60, 61].map(|s| {
             let loss = ErrorDetails { sqlstate: None, message: "Connection refused".into() };
-            let retry = Event::Listen(Listen::Retry { attempt: 1, after_ms: 500 + s, loss });
-            let note = Event::Note(Note { warn: true, text: "jobs: no".into() });
+            let retry = Message::Listen(Listen::Retry { attempt: 1, after_ms: 500 + s, loss });
+            let note = Message::Note(Note { warn: true, text: "jobs: no".into() });
             let now = began + Duration::from_secs(s);
             (log.line_at(&retry, now).is_some(), log.line_at(&note, now).is_some())
         });

@@ -1,6 +1,6 @@
 //! Data types that all modules share. They do no I/O and read no clock.
 //!
-//! The part that talks to PostgreSQL sends an [`Event`] to the screen, and the screen sends an [`Intent`] back. Nothing
+//! The part that talks to PostgreSQL sends a [`Message`] to the screen, and the screen sends an [`Intent`] back. Nothing
 //! else connects the two.
 //!
 //! * `values`: readings, times and limited lists.
@@ -10,7 +10,7 @@
 //! * `workers`: workers, with their leases, steps and connections.
 //! * `servers`: servers, their sessions, pgwake's own connections, and the checkup.
 //! * `actions`: what a person can change, and the questions before that.
-//! * `messages`: events for the screen, and intents from it.
+//! * `messages`: messages for the screen, intents from it, and the events of a worker.
 //! * `teaching`: the demo's lessons and faults.
 //! * `roster`: the state of each worker, since when, and the evidence.
 //! * `constants`: the times and counts that decide a level.
@@ -43,7 +43,7 @@ pub(crate) use jobs::job_match::ColumnValue;
 pub use jobs::job_match::JobMatch;
 pub(crate) use jobs::payloads::Payloads;
 #[doc(hidden)]
-pub use messages::{event::*, intent::*};
+pub use messages::{intent::*, message::*};
 pub(crate) use progress::done_source::DoneSource;
 #[doc(hidden)]
 pub use progress::failure_times::{FailureTimes, TimeSpan};
@@ -79,9 +79,7 @@ pub(crate) use workers::row_locks::{RetakenJob, RowLocks};
 pub use workers::{lease::*, step::*, worker::*};
 
 // The events that an embedded worker reports.
-pub use messages::event::{
-    ErrorDetails, Event, Link, Listen, Note, Phases, Recovery, Sink, Wake, WorkerEvent,
-};
+pub use messages::event::{ErrorDetails, Event, Listen, Note, Phases, Recovery, Sink, WorkerEvent};
 pub use workers::worker::{BudgetState, ClaimOutcome, ScanReason};
 
 use std::time::Duration;

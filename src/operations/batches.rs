@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::Stopper;
 use super::undo_file::UndoWriter;
-use crate::model::{ActionEvent, Ended, Event, ShownJob, Sink};
+use crate::model::{ActionEvent, Ended, Message, MessageSink, ShownJob};
 use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
@@ -52,7 +52,7 @@ pub(super) struct Batches<'a> {
     pub session: &'a Session,
     pub queue: &'a Queue,
     pub stopper: &'a Stopper,
-    pub sink: &'a dyn Sink,
+    pub sink: &'a dyn MessageSink,
 }
 
 impl Batches<'_> {
@@ -147,7 +147,7 @@ impl Batches<'_> {
             }
             tally.handled += jobs.len() as u64;
             after_batch(jobs, tally);
-            sink.emit(Event::Action(ActionEvent::Progress(tally.handled)));
+            sink.emit(Message::Action(ActionEvent::Progress(tally.handled)));
         }
     }
 }

@@ -6,7 +6,7 @@ use tokio::time::sleep;
 
 use super::Stopper;
 use super::batches::{Batches, Tally, Writer};
-use crate::model::{ActionEvent, Event, ShownJob, Sink};
+use crate::model::{ActionEvent, Message, MessageSink, ShownJob};
 use crate::postgres::{Error, Session};
 use crate::queue::{Change, HistoryPoint, HistoryWatch, Queue};
 use crate::text::{age, count};
@@ -58,7 +58,7 @@ pub(super) async fn retry(
     change: Change<'_>,
     jobs: &[ShownJob],
     stopper: &Stopper,
-    sink: &dyn Sink,
+    sink: &dyn MessageSink,
 ) -> Retried {
     let mut progress = Progress { of: jobs.len() as u64, ..Progress::default() };
     let (mut rest, mut size) = (jobs, FIRST);
@@ -82,14 +82,14 @@ impl Progress {
         change: Change<'_>,
         batch: &[ShownJob],
         stopper: &Stopper,
-        sink: &dyn Sink,
+        sink: &dyn MessageSink,
     ) -> Result<(), Error> {
         if self.stop_if_rewound(session, queue).await {
             return Ok(());
         }
         let retriable = queue.outcomes(session, batch).await?.failed;
         // Its own steps say how far it is.
-        let batches = Batches { session, queue, stopper, sink: &|_: Event| () };
+        let batches = Batches { session, queue, stopper, sink: &|_: Message| () };
         let mut tally = Tally::default();
         batches.change(change, Writer::Plain, batch, &mut tally, |_, _| ()).await;
         self.tried += tally.handled;
@@ -112,7 +112,7 @@ impl Progress {
             self.succeeded = succeeded + tally.done.saturating_sub(self.failed - failed + self.waiting);
             let text = self.text();
             if text != last {
-                sink.emit(Event::Action(ActionEvent::Step(text.clone())));
+                sink.emit(Message::Action(ActionEvent::Step(text.clone())));
                 (last, last_change) = (text, Instant::now());
             }
             if stopper.is_stopped() {

@@ -7,8 +7,8 @@ use super::batches::{NAMED, Tally};
 use super::examples::add_types;
 use super::one_job::{DECLINED, Scene, add_live, case_of, changed_text, describe};
 use crate::model::{
-    ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Preview, ShownJob,
-    Sink,
+    ActionEvent, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Message, MessageSink,
+    Preview, ShownJob,
 };
 use crate::postgres::Error;
 use crate::queue::profile::ActionCase;
@@ -154,7 +154,7 @@ impl<'a> Results<'a> {
         results
     }
 
-    pub(super) fn add_batch(&mut self, jobs: &[ShownJob], tally: &Tally, sink: &dyn Sink) {
+    pub(super) fn add_batch(&mut self, jobs: &[ShownJob], tally: &Tally, sink: &dyn MessageSink) {
         for row in jobs {
             let Some(&id) = self.ids.get(&row.version) else { continue };
             // The server's refusal comes with a batch of one job.
@@ -168,7 +168,7 @@ impl<'a> Results<'a> {
                         self.remark
                     );
                     let result = JobResult { id: id.clone(), ok: true, text };
-                    sink.emit(Event::Action(ActionEvent::JobChanged(result.clone())));
+                    sink.emit(Message::Action(ActionEvent::JobChanged(result.clone())));
                     self.all.push(result);
                     continue;
                 }

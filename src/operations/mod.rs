@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::model::{Deed, Ended, Event, JobAction, Note, Operation, Preview, Sink};
+use crate::model::{Deed, Ended, JobAction, Message, MessageSink, Note, Operation, Preview};
 use crate::postgres::{Conninfo, Error, Fields, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
@@ -93,7 +93,7 @@ pub struct Operator {
     reason: String,
     /// Every action adds a line to this file.
     audit: Option<PathBuf>,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     stopper: Stopper,
     slots: Slots,
     options: QueueOptions,
@@ -109,7 +109,7 @@ impl Operator {
         read_only: Option<String>,
         reason: String,
         audit: Option<PathBuf>,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
     ) -> Self {
         Self {
             conninfo,
@@ -331,7 +331,7 @@ impl Operator {
         let Some(path) = &self.audit else { return };
         if let Err(e) = audit::write_lines(path, lines) {
             let text = format!("can't write the audit file {}: {e}", path.display());
-            self.sink.emit(Event::Note(Note { warn: true, text: crate::text::clean(&text) }));
+            self.sink.emit(Message::Note(Note { warn: true, text: crate::text::clean(&text) }));
         }
     }
 }

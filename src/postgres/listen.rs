@@ -24,7 +24,7 @@ use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
 use super::slots::Slots;
 use super::tick::end_on_tick;
-use crate::model::{ErrorDetails, Event, Listen, Phases, Sink, Wake};
+use crate::model::{ErrorDetails, Listen, Message, MessageSink, Phases, Wake};
 use crate::text::{channel_problem, clean, quote_ident};
 
 #[derive(Clone, Debug)]
@@ -101,7 +101,7 @@ const WAKE_BUFFER: usize = 64;
 
 impl Listener {
     /// Starts listening on a task of its own. Events go to `sink`.
-    pub fn start(config: ListenConfig, sink: Arc<dyn Sink>) -> Self {
+    pub fn start(config: ListenConfig, sink: Arc<dyn MessageSink>) -> Self {
         let channels = watch::channel(config.channels.clone()).1;
         Self::follow(config, channels, None, sink)
     }
@@ -111,7 +111,7 @@ impl Listener {
         config: ListenConfig,
         channels: watch::Receiver<Vec<String>>,
         slots: Option<Slots>,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
     ) -> Self {
         let (set_state, state) = watch::channel(ListenState::Starting);
         let wakes = Wakes {
@@ -186,7 +186,7 @@ async fn wait_for_shortage(shortage: &mut watch::Receiver<Option<ErrorDetails>>)
 async fn run(
     mut config: ListenConfig,
     inputs: Inputs,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     state: watch::Sender<ListenState>,
     wakes: Wakes,
     outages: Arc<Mutex<Outages>>,
@@ -208,7 +208,7 @@ async fn run(
         }
         while config.channels.is_empty() {
             state.send_replace(ListenState::Off);
-            sink.emit(Event::Listen(Listen::Off));
+            sink.emit(Message::Listen(Listen::Off));
             if channels.changed().await.is_err() {
                 return;
             }
@@ -230,7 +230,7 @@ async fn run(
                 let (up, pid) = (Instant::now(), session.pid());
                 let announce = |config: &ListenConfig, again| {
                     let channels = config.channels.iter().map(|c| clean(c)).collect();
-                    sink.emit(Event::Listen(Listen::Up { pid, channels, phases, again }));
+                    sink.emit(Message::Listen(Listen::Up { pid, channels, phases, again }));
                 };
                 announce(&config, generation > 1);
                 state.send_replace(ListenState::Up { generation, pid, lost_at, phases });
@@ -260,7 +260,7 @@ async fn run(
                 lost_at = Some(since);
                 outages.lock().begin(loss.clone());
                 state.send_replace(ListenState::Down(loss.clone()));
-                sink.emit(Event::Listen(Listen::Down { loss, up_ms: millis(up.elapsed()) }));
+                sink.emit(Message::Listen(Listen::Down { loss, up_ms: millis(up.elapsed()) }));
                 if up.elapsed() >= SHORT_SESSION {
                     short_sessions = Backoff::default();
                 } else {
@@ -269,7 +269,7 @@ async fn run(
             }
             Ok(Opened::Deaf(why)) => {
                 state.send_replace(ListenState::Off);
-                sink.emit(Event::Listen(Listen::Deaf { why }));
+                sink.emit(Message::Listen(Listen::Deaf { why }));
                 let pause = backoff.next_pause().max(config.heartbeat);
                 let _ = timeout(pause, is_paused.wait_for(|paused| *paused)).await;
             }
@@ -283,7 +283,7 @@ async fn run(
                 if generation > 0 || attempt == 1 {
                     state.send_replace(ListenState::Down(loss.clone()));
                 }
-                sink.emit(Event::Listen(Listen::Retry { attempt, after_ms, loss }));
+                sink.emit(Message::Listen(Listen::Retry { attempt, after_ms, loss }));
                 // `Listener::pause` cuts the backoff short, so that resuming reconnects immediately
                 tokio::select! {
                     _ = timeout(pause, is_paused.wait_for(|paused| *paused)) => {}
@@ -409,7 +409,7 @@ async fn listen_until_lost(
     config: &ListenConfig,
     session: &Session,
     mut is_read_only: Option<bool>,
-    sink: &dyn Sink,
+    sink: &dyn MessageSink,
     wakes: &Wakes,
 ) -> (ErrorDetails, bool) {
     let heartbeat = async {
@@ -442,14 +442,14 @@ async fn listen_until_lost(
     }
 }
 
-fn forward_wake_ups(session: &Session, sink: &dyn Sink, wakes: &Wakes) {
+fn forward_wake_ups(session: &Session, sink: &dyn MessageSink, wakes: &Wakes) {
     let may_wait = *wakes.may_gather.borrow() && wakes.subscribers.receiver_count() == 0;
     session.allow_rests(may_wait);
     for wake in session.inbox.take() {
         let shown = Wake { channel: clean(&wake.channel), ..wake.clone() };
         // fails without subscribers, for example in a dashboard without a worker
         let _ = wakes.subscribers.send(wake);
-        sink.emit(Event::Wake(shown));
+        sink.emit(Message::Wake(shown));
     }
 }
 

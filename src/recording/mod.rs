@@ -15,7 +15,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::model::{Event, Sample, Stamped};
+use crate::model::{Message, Sample, Stamped};
 use crate::text::decoded;
 
 /// Version of the format. Newer ones are refused.
@@ -68,7 +68,7 @@ impl<W: Write> Writer<W> {
     /// Appends an event as a whole line, so that a truncated recording is readable up to its last complete line.
     pub fn write(&mut self, event: &Stamped) -> io::Result<()> {
         let mut line = match &event.event {
-            Event::Sample(sample) => serde_json::to_vec(&self.sample_line(event, sample)?)?,
+            Message::Sample(sample) => serde_json::to_vec(&self.sample_line(event, sample)?)?,
             _ => serde_json::to_vec(event)?,
         };
         line.push(b'\n');
@@ -175,7 +175,7 @@ fn parse_event(line: &[u8], samples: &mut BTreeMap<String, Value>) -> Result<Opt
     let time = serde_json::to_value(taken_at).map_err(|e| explain(&e))?;
     delta::unfold_time(&mut value, time.as_str().unwrap_or_default());
     let sample = older::read_sample(value).map_err(|e| explain(&e))?;
-    Ok(Some(Stamped { mono_ms, wall, event: Event::Sample(Box::new(sample)) }))
+    Ok(Some(Stamped { mono_ms, wall, event: Message::Sample(Box::new(sample)) }))
 }
 
 fn explain(e: &serde_json::Error) -> String {
@@ -196,7 +196,7 @@ mod tests {
         let mut bytes = Vec::new();
         let mut writer = Writer::new(&mut bytes, &()).unwrap();
         for i in 0..3 {
-            let event = Event::Note(Note { warn: false, text: format!("event {i}") });
+            let event = Message::Note(Note { warn: false, text: format!("event {i}") });
             writer.write(&Stamped { mono_ms: i, wall: DateTime::UNIX_EPOCH, event }).unwrap();
         }
         let text = String::from_utf8(bytes).unwrap();

@@ -56,7 +56,7 @@ use running::handler::AnyHandler;
 pub use running::handler::{Handler, HandlerError, Practice};
 
 use crate::config;
-use crate::model::{Event, Listen, Note, Sink, WorkReview};
+use crate::model::{Listen, Message, MessageSink, Note, Sink, WorkReview};
 use crate::postgres::{Conninfo, Error, ListenConfig, Listener, Purpose, Session, word_for_table};
 use crate::queue::profile::{MAX_EXPIRIES, Profile};
 use crate::queue::{self, Queue, QueueError};
@@ -243,11 +243,11 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
 
 /// Runs a worker until it's stopped. With [`Setup::until_empty`] it also ends when no job is due.
 ///
-/// `listener` is a listen session to share, which must listen on the channels of the queues. Without one, the worker
-/// opens its own. Once it has started, the worker survives restarts of PostgreSQL and lost connections.
+/// Pass `None` for `listener`, and the worker opens its own listen session. Once it has started, the worker survives
+/// restarts of PostgreSQL and lost connections.
 ///
 /// # Errors
-/// At the start: if the setup names no queue, if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, only on a
+/// At the start: if the setup names no queue, if it can't connect, or if a queue doesn't fit. Later, only on a
 /// hand-written table: if that no longer fits, if it refuses a result, or if a job fails and the profile doesn't say
 /// what becomes of it.
 pub async fn run(
@@ -255,6 +255,23 @@ pub async fn run(
     handler: impl Handler,
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn Sink>,
+    stop: watch::Receiver<bool>,
+) -> Result<Summary, WorkerError> {
+    let events = move |message: Message| {
+        if let Some(event) = message.into_event() {
+            sink.emit(event);
+        }
+    };
+    run_with_messages(setup, handler, listener, Arc::new(events), stop).await
+}
+
+/// Like [`run()`], but reports all that a dashboard shows. A shared `listener` must listen on the channels of the queues.
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) async fn run_with_messages(
+    setup: Setup,
+    handler: impl Handler,
+    listener: Option<Arc<Listener>>,
+    sink: Arc<dyn MessageSink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Summary, WorkerError> {
     if setup.profiles.is_empty() {
@@ -271,7 +288,7 @@ pub(crate) async fn review(
 ) -> Result<Vec<WorkReview>, WorkerError> {
     let session = connect(setup, &[]).await?;
 
-    let mut opened = Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?;
+    let mut opened = Box::pin(open(&session, setup, scope, handler, &|_: Message| {})).await?;
     for queue in &opened.queues {
         let Some(review) = opened.reviews.iter_mut().find(|review| review.queue == queue.name()) else {
             continue;
@@ -298,14 +315,14 @@ pub(crate) async fn run_on(
     scope: Scope<'_>,
     handler: Arc<dyn AnyHandler>,
     listener: Option<Arc<Listener>>,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Ending, WorkerError> {
     let mut stopped = stop.clone();
     let session = tokio::select! {
         session = connect(&setup, &[]) => session?,
         _ = stopped.wait_for(|stop| *stop) => {
-            sink.emit(Event::Worker(crate::model::WorkerEvent::Stopped { given_back: 0, trouble: None }));
+            sink.emit(Message::Worker(crate::model::WorkerEvent::Stopped { given_back: 0, trouble: None }));
             return Ok(Ending::default());
         }
     };
@@ -314,7 +331,7 @@ pub(crate) async fn run_on(
         Box::pin(open(&session, &setup, scope, handler.as_ref(), sink.as_ref())).await?;
     session.name_served_tables(&table_words(&queues));
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
-    sink.emit(Event::Note(Note { warn: false, text }));
+    sink.emit(Message::Note(Note { warn: false, text }));
     // A dashboard shares its listener, and has shown these in its dialog.
     if listener.is_none() {
         announce(&reviews, queues.len(), sink.as_ref());
@@ -327,8 +344,8 @@ pub(crate) async fn run_on(
                 ListenConfig::new(setup.conninfo.clone(), channels).map_err(WorkerError::Channel)?;
             let sink = sink.clone();
             // Reports disconnects and reconnects of the listen session, but not individual wake-ups.
-            let filtered = move |event: Event| match event {
-                Event::Listen(Listen::Off) | Event::Wake(_) => {}
+            let filtered = move |event: Message| match event {
+                Message::Listen(Listen::Off) | Message::Wake(_) => {}
                 other => sink.emit(other),
             };
             Arc::new(Listener::start(config, Arc::new(filtered)))

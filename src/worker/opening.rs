@@ -9,7 +9,7 @@ use super::policy::{Concurrency, Policy};
 use super::running::handler::AnyHandler;
 use super::running::row_file;
 use super::{Setup, WorkerError, row_lock};
-use crate::model::{Event, FailedRuns, LeftOut, Note, Sink, UnrecordedFailure, WorkReview};
+use crate::model::{FailedRuns, LeftOut, Message, MessageSink, Note, UnrecordedFailure, WorkReview};
 use crate::postgres::{Session, Used};
 use crate::queue::profile::Profile;
 use crate::queue::{self, LocalReports, Queue, QueueError, SentRows};
@@ -45,7 +45,7 @@ pub(super) async fn open(
     setup: &Setup,
     Scope { names, is_trial, policy: Policy { concurrency, .. }, .. }: Scope<'_>,
     handler: &dyn AnyHandler,
-    sink: &dyn Sink,
+    sink: &dyn MessageSink,
 ) -> Result<Opened, WorkerError> {
     let mut queues = open_queues(session, &setup.profiles, names, sink).await?;
     if let Some(name) = names.iter().find(|name| queues.iter().all(|queue| queue.name() != *name)) {
@@ -111,17 +111,20 @@ pub(super) async fn open(
 }
 
 /// A hand-written table has this warning in its review.
-async fn warn_of_policy(session: &Session, queue: &Queue, sink: &dyn Sink) {
+async fn warn_of_policy(session: &Session, queue: &Queue, sink: &dyn MessageSink) {
     if !queue.profile().is_hand_written()
         && let Some(warning) = queue.policy_warning(session).await
     {
-        sink.emit(Event::Note(Note { warn: true, text: format!("{}: warning: {warning}", queue.name()) }));
+        sink.emit(Message::Note(Note {
+            warn: true,
+            text: format!("{}: warning: {warning}", queue.name()),
+        }));
     }
 }
 
 /// Says what the worker is about to do on this many queues.
-pub(super) fn announce(reviews: &[WorkReview], queues: usize, sink: &dyn Sink) {
-    let say = |warn: bool, text: String| sink.emit(Event::Note(Note { warn, text }));
+pub(super) fn announce(reviews: &[WorkReview], queues: usize, sink: &dyn MessageSink) {
+    let say = |warn: bool, text: String| sink.emit(Message::Note(Note { warn, text }));
     if reviews.len() < queues {
         say(false, WorkReview::OF_OWN_QUEUE.to_owned());
     }
@@ -147,14 +150,14 @@ async fn open_queues(
     session: &Session,
     profiles: &[Profile],
     names: &[String],
-    sink: &dyn Sink,
+    sink: &dyn MessageSink,
 ) -> Result<Vec<Queue>, QueueError> {
     if !names.is_empty() {
         return queue::open_named(session, profiles, names).await;
     }
     let found = queue::find_queues(session, profiles, &[]).await?;
     if let Some(text) = crate::model::describe_unlisted(found.unlisted) {
-        sink.emit(Event::Note(Note { warn: true, text }));
+        sink.emit(Message::Note(Note { warn: true, text }));
     }
     Ok(found.queues)
 }

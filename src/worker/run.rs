@@ -32,7 +32,7 @@ use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::waking::debounce::Debounce;
 use super::waking::listening::Listening;
 use super::{Ending, Setup, WorkerError};
-use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
+use crate::model::{DrainEvent, Message, MessageSink, Note, TableEvent, WorkerEvent};
 use crate::postgres::{Listener, Session};
 use crate::queue::Queue;
 use crate::text::counted;
@@ -57,7 +57,7 @@ pub(super) struct HandlerResult {
 pub(super) struct Run {
     pub(super) setup: Setup,
     pub(super) handler: Arc<dyn AnyHandler>,
-    pub(super) sink: Arc<dyn Sink>,
+    pub(super) sink: Arc<dyn MessageSink>,
     pub(super) stop: watch::Receiver<bool>,
     pub(super) sessions: Sessions,
     pub(super) listening: Listening,
@@ -98,7 +98,7 @@ impl Run {
         session: Session,
         queues: Vec<Queue>,
         listener: Arc<Listener>,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
         stop: watch::Receiver<bool>,
     ) -> Self {
         let inflight = InFlight::for_queues(&queues);
@@ -159,7 +159,7 @@ impl Run {
             let queues: Vec<&Queue> = self.served.iter().map(|served| &served.queue).collect();
             let session = self.sessions.any().map(|(_, session)| session);
             let report = trial.report(&queues, session.as_deref(), &summary).await;
-            self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
+            self.sink.emit(Message::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
         let done = summary.done.unsigned_abs();
@@ -176,7 +176,7 @@ impl Run {
                     why += &format!("; {effect}");
                 }
             }
-            self.sink.emit(Event::Table(TableEvent::Drain(failure)));
+            self.sink.emit(Message::Table(TableEvent::Drain(failure)));
         }
         let why = format!(
             "the worker stopped after {}, because {}{}",
@@ -211,7 +211,7 @@ impl Run {
     }
 
     pub(super) fn emit(&self, event: WorkerEvent) {
-        self.sink.emit(Event::Worker(event));
+        self.sink.emit(Message::Worker(event));
     }
 
     pub(super) fn warn(&self, at: usize, text: impl Display) {
@@ -219,7 +219,7 @@ impl Run {
     }
 
     pub(super) fn note(&self, warn: bool, text: String) {
-        self.sink.emit(Event::Note(Note { warn, text: crate::text::clean(&text) }));
+        self.sink.emit(Message::Note(Note { warn, text: crate::text::clean(&text) }));
     }
 
     /// Works until the worker is asked to stop or, with `until_empty`, until no job is due.

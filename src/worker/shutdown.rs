@@ -9,7 +9,7 @@ use super::finishing::inflight::{RETRY_PAUSE, Stage};
 use super::finishing::unfinished::name;
 use super::run::Run;
 use super::sessions::stop_patience;
-use crate::model::{AwaitedJobs, DrainEvent, Event, TableEvent, WorkerEvent};
+use crate::model::{AwaitedJobs, DrainEvent, Message, TableEvent, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Giveback};
 use crate::text::{counted, time_text};
@@ -123,7 +123,7 @@ impl Run {
             let grace = time_text(self.setup.settings.grace);
             self.note(false, format!("stopping: waiting up to {grace} for {}", awaited.name()));
         }
-        self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Waits(awaited))));
+        self.sink.emit(Message::Table(TableEvent::Drain(DrainEvent::Waits(awaited))));
     }
 
     /// Records finished jobs, because they would run again if they were given back.

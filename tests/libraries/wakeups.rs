@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use pgwake::model::{Event, Wake};
+use pgwake::model::{Message, Wake};
 use pgwake::postgres::{ListenConfig, ListenState, Listener};
 use pgwake::queue::channels;
 
@@ -22,8 +22,8 @@ pub async fn heard(conninfo: &str, add: impl FnOnce() -> Result<(), String>) -> 
     }
     let wakes = Arc::new(Mutex::new(Vec::<Wake>::new()));
     let ear = wakes.clone();
-    let sink = move |event: Event| {
-        if let Event::Wake(wake) = event {
+    let sink = move |event: Message| {
+        if let Message::Wake(wake) = event {
             ear.lock().unwrap().push(wake);
         }
     };

@@ -302,14 +302,14 @@ async fn record_the_tour() {
             return true;
         }
         match &mut event.event {
-            Event::Sample(sample) => {
+            Message::Sample(sample) => {
                 sample.leases =
                     Reading::unknown(Trouble::NotApplicable("left out of this recording".into()));
                 sample.cost.effective_ms = 2_000;
                 samples += 1;
                 samples % 2 == 0
             }
-            Event::Backlog(_) => false,
+            Message::Backlog(_) => false,
             _ => true,
         }
     });
@@ -356,18 +356,18 @@ fn cut(events: Vec<Stamped>, leases: u64) -> Vec<Stamped> {
         event.wall = event.wall.trunc_subsecs(3);
         let late = event.mono_ms + KEPT * 1000 >= end;
         let keep = match &mut event.event {
-            Event::Link(Link::Up(server)) => {
+            Message::Link(Link::Up(server)) => {
                 server.address = "shop@db-1:5432/orders".into();
                 server.queues.retain(|l| l.name == "jobs");
                 true
             }
-            Event::Listen(Listen::Up { channels, .. }) => {
+            Message::Listen(Listen::Up { channels, .. }) => {
                 channels.retain(|c| c == "pgwake_work");
                 true
             }
             // Changes of the connection's state are always needed.
-            Event::Link(_) | Event::Listen(_) => true,
-            Event::Sample(sample) if late && sample.queue == "jobs" => {
+            Message::Link(_) | Message::Listen(_) => true,
+            Message::Sample(sample) if late && sample.queue == "jobs" => {
                 samples += 1;
                 neutral(sample);
                 if event.mono_ms + leases * 1000 < end {
@@ -376,11 +376,11 @@ fn cut(events: Vec<Stamped>, leases: u64) -> Vec<Stamped> {
                 }
                 samples % (if event.mono_ms + leases * 1000 < end { 4 } else { 2 }) == 0
             }
-            Event::Wake(wake) if late && wake.channel == "pgwake_work" => {
+            Message::Wake(wake) if late && wake.channel == "pgwake_work" => {
                 let last = out.iter_mut().rev().take_while(|e| e.mono_ms + 2000 > event.mono_ms);
                 let mut folded = false;
                 for e in last {
-                    if let Event::Wake(before) = &mut e.event {
+                    if let Message::Wake(before) = &mut e.event {
                         before.count += wake.count;
                         folded = true;
                         break;
@@ -388,13 +388,13 @@ fn cut(events: Vec<Stamped>, leases: u64) -> Vec<Stamped> {
                 }
                 !folded
             }
-            Event::Backlog(backlog) if backlog.queue == "jobs" => {
+            Message::Backlog(backlog) if backlog.queue == "jobs" => {
                 backlogs += 1;
                 backlogs % 3 == 0 && event.mono_ms + 1000 * leases >= end
             }
-            Event::Moments(moments) => moments.queue == "jobs" && event.mono_ms + STEPS * 1000 >= end,
-            Event::Backlog(_) | Event::Sample(_) | Event::Wake(_) => false,
-            Event::Note(_) => false,
+            Message::Moments(moments) => moments.queue == "jobs" && event.mono_ms + STEPS * 1000 >= end,
+            Message::Backlog(_) | Message::Sample(_) | Message::Wake(_) => false,
+            Message::Note(_) => false,
             _ => true,
         };
         if keep {
@@ -421,7 +421,7 @@ fn fill_queue(events: &mut [Stamped]) {
     let end = events.last().unwrap().mono_ms;
     for event in events {
         let left = (end - event.mono_ms) as f64 / 1000.0;
-        let Event::Sample(sample) = &mut event.event else { continue };
+        let Message::Sample(sample) = &mut event.event else { continue };
         let at = sample.taken_at;
         let usage = 0.362 * ((KEPT as f64 - left) / KEPT as f64).clamp(0.0, 1.0).powf(1.4);
         sample.vitals.queue_usage = Reading::exact((usage * 1e5).round() / 1e5, at);

@@ -22,14 +22,14 @@ pub fn text(app: &App, t: f64, width: u16, height: u16) -> String {
 }
 
 /// A sample at second `t` whose oldest ready job has waited `oldest` seconds.
-fn late(t: u64, oldest: f64) -> Event {
+fn late(t: u64, oldest: f64) -> Message {
     let mut s = quiet(t);
     s.vitals.oldest_ready = Reading::exact(Some(oldest), s.taken_at);
-    Event::Sample(Box::new(s))
+    Message::Sample(Box::new(s))
 }
 
 /// 30 samples. The oldest ready job is late in seconds 2 to 4 only.
-fn story() -> Vec<(u64, Event)> {
+fn story() -> Vec<(u64, Message)> {
     let age = |t| if (2..5).contains(&t) { 75.0 } else { 2.0 };
     (1..=30).map(|t| (t, late(t, age(t)))).collect()
 }
@@ -227,7 +227,7 @@ fn after_a_switchover_the_old_primarys_alert_ends() {
         for t in times {
             let mut s = quiet(t);
             s.evidence.read_only = read_only.clone();
-            send(&mut app, t as f64, Event::Sample(Box::new(s)));
+            send(&mut app, t as f64, Message::Sample(Box::new(s)));
         }
         phase(&app, "read-only")
     };
@@ -247,7 +247,7 @@ fn workers_whose_reports_cannot_be_read_are_not_called_dead() {
             0 => Reading::exact(vec![worker_row("w-1", t, 1)], s.taken_at),
             _ => Reading::unknown(Trouble::TimedOut).or_last(&app.sample().unwrap().workers),
         };
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     press(&mut app, Key::Char('4'));
     let shown = text(&app, 59.0, 140, 42);
@@ -263,7 +263,7 @@ fn the_list_of_alerts_shows_the_queue_that_has_one() {
         let mut other = quiet(t);
         other.queue = "outbox".into();
         other.vitals.oldest_ready = Reading::exact(Some(75.0), other.taken_at);
-        send(&mut app, t as f64, Event::Sample(Box::new(other)));
+        send(&mut app, t as f64, Message::Sample(Box::new(other)));
     }
     assert_eq!(app.queue().unwrap().name, "jobs");
     press(&mut app, Key::Char('!'));
@@ -275,9 +275,9 @@ fn the_list_of_alerts_shows_the_queue_that_has_one() {
 fn a_runbook_describes_its_problem_only_while_the_problem_exists() {
     let mut app = connected(setup());
     let sample = |t, read_only| {
-        let Event::Sample(mut sample) = late(t, 0.0) else { unreachable!() };
+        let Message::Sample(mut sample) = late(t, 0.0) else { unreachable!() };
         sample.evidence.read_only = Reading::exact(read_only, sample.taken_at);
-        Event::Sample(sample)
+        Message::Sample(sample)
     };
     send(&mut app, 1.0, sample(1, false));
     super::view::keys(&mut app, ":runbook read only\n");

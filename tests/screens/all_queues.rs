@@ -6,7 +6,7 @@ use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
 use pgwake::diagnosis::Fleet;
 use pgwake::model::{
-    Event, FleetEvent, Intent, Link, Member, Outage, OutageKind, Place, QueueFacts, Reading, Sample,
+    FleetEvent, Intent, Link, Member, Message, Outage, OutageKind, Place, QueueFacts, Reading, Sample,
     Server, Visit,
 };
 use pgwake::tui::state::{App, FleetPart, Msg, Setup, update};
@@ -37,9 +37,9 @@ fn sample(queue: &str, second: u64, late_s: f64) -> Sample {
 #[test]
 fn every_screen_names_another_queue_in_trouble_and_two_keys_lead_there() {
     let mut app = App::new(setup());
-    send(&mut app, 0.0, Event::Link(Link::Up(Box::new(server_with(&["jobs", "outbox"])))));
+    send(&mut app, 0.0, Message::Link(Link::Up(Box::new(server_with(&["jobs", "outbox"])))));
     for (queue, late_s) in [("jobs", 0.0), ("outbox", 252.0)] {
-        send(&mut app, END as f64, Event::Sample(Box::new(sample(queue, END, late_s))));
+        send(&mut app, END as f64, Message::Sample(Box::new(sample(queue, END, late_s))));
     }
     for screen in "1234567".chars() {
         press(&mut app, Key::Char(screen));

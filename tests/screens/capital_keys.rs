@@ -1,6 +1,6 @@
 //! A capital key never takes what a filter hides.
 
-use pgwake::model::{Event, JobMatch, JobState, Operation, Which};
+use pgwake::model::{JobMatch, JobState, Message, Operation, Which};
 use pgwake::tui::state::{App, dialog::Dialog};
 
 use super::fixtures::*;
@@ -33,7 +33,7 @@ fn mails() -> JobMatch {
 fn list_of_mails() -> App {
     let mut app = busy();
     keys(&mut app, "2j\n");
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     app
 }
 

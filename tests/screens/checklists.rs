@@ -12,13 +12,13 @@ fn outcomes(app: &App) -> Vec<Option<bool>> {
 
 fn reach(app: &mut App, second: u64, fault: Fault, stage: InjectionStage) {
     let injection = Some(Injection::new(fault, stage));
-    send(app, second as f64, Event::Guide(Guide { injection, ..Guide::of_fault(fault, String::new()) }));
+    send(app, second as f64, Message::Guide(Guide { injection, ..Guide::of_fault(fault, String::new()) }));
 }
 
 fn stay_calm(app: &mut App, seconds: std::ops::Range<u64>) {
     for second in seconds {
-        send(app, second as f64, Event::Sample(Box::new(flowing(second, 3.0, 3.0, 0))));
-        send(app, second as f64 + 0.1, Event::Wake(Wake::new("pgwake_work", 3)));
+        send(app, second as f64, Message::Sample(Box::new(flowing(second, 3.0, 3.0, 0))));
+        send(app, second as f64 + 0.1, Message::Wake(Wake::new("pgwake_work", 3)));
     }
 }
 
@@ -27,7 +27,11 @@ fn every_fault_has_a_checklist_that_time_alone_does_not_finish() {
     for fault in Fault::ALL {
         let mut app = calm();
         let injection = Injection::new(fault, InjectionStage::Begins);
-        send(&mut app, END as f64, Event::Guide(Guide { injection: Some(injection), ..Guide::default() }));
+        send(
+            &mut app,
+            END as f64,
+            Message::Guide(Guide { injection: Some(injection), ..Guide::default() }),
+        );
         reach(&mut app, END, fault, InjectionStage::Done);
         stay_calm(&mut app, END + 1..END + 20);
         let list = outcomes(&app);
@@ -40,8 +44,8 @@ fn a_session_that_is_lost_before_the_fault_is_done_counts() {
     let mut app = calm();
     reach(&mut app, END, Fault::RestartFast, InjectionStage::Begins);
     let loss = ErrorDetails::new(Some("57P01"), "terminating connection");
-    send(&mut app, END as f64 + 0.5, Event::Link(Link::Down(loss)));
-    send(&mut app, END as f64 + 1.5, Event::Link(Link::Up(Box::new(server()))));
+    send(&mut app, END as f64 + 0.5, Message::Link(Link::Down(loss)));
+    send(&mut app, END as f64 + 1.5, Message::Link(Link::Up(Box::new(server()))));
     reach(&mut app, END + 2, Fault::RestartFast, InjectionStage::Done);
     assert_eq!(outcomes(&app), [Some(true), None, None, None]);
 }

@@ -16,8 +16,8 @@ fn scene(change: impl FnOnce(&mut Sample)) -> App {
     let mut s = quiet(END);
     s.workers = Reading::exact(vec![worker_row("alive", END, 1)], s.taken_at);
     change(&mut s);
-    send(&mut app, END as f64, Event::Backlog(Box::new(some_backlog(END))));
-    send(&mut app, END as f64, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(some_backlog(END))));
+    send(&mut app, END as f64, Message::Sample(Box::new(s)));
     app
 }
 
@@ -132,7 +132,7 @@ fn the_late_type_is_selected_and_not_the_largest() {
     });
     let mut backlog = some_backlog(END);
     backlog.ready = looked(END, false, &[("mail.send", 900, Some(1.0)), ("search.index", 3, Some(90.0))]);
-    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
     keys(&mut app, "2");
     assert_eq!(selected(&app), Some("key of search.index"));
 }
@@ -168,7 +168,7 @@ fn keys_act_on_the_selected_row_of_every_list() {
     keys(&mut app, "2j\n");
     let jobs = jobs_of_mail(END);
     let running = Which::Job(jobs.jobs.value().unwrap()[0].id.clone());
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs)));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs)));
     let release = Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which: running };
     assert_eq!(asked(&keys(&mut app, "r")), release);
 }
@@ -178,7 +178,7 @@ fn tab_shows_the_sql_and_the_right_arrow_completes_a_name() {
     let mut app = dead_workers();
     let operation = asked(&keys(&mut app, "4r"));
     let shown = preview(operation, "2 leases", Some(("its name", "dead-b")), 2);
-    send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(shown))));
+    send(&mut app, END as f64, Message::Action(ActionEvent::Preview(Box::new(shown))));
     let popup = |app: &App| match app.dialog() {
         Some(Dialog::Operation(popup)) => (popup.typed.clone(), popup.shows_sql),
         other => panic!("{other:?}"),
@@ -202,7 +202,7 @@ fn v_adds_the_payloads_of_the_leases_on_the_screen_as_a_column() {
     let [Intent::Payloads { queue, ids }] = asked.as_slice() else { panic!("{asked:?}") };
     assert!((5..40).contains(&ids.len()), "{ids:?}");
     let by_id = ids.iter().map(|id| (id.clone(), format!("{{\"account\": {id}}}"))).collect();
-    let answer = Event::Table(TableEvent::Payloads(crate::model::Payloads {
+    let answer = Message::Table(TableEvent::Payloads(crate::model::Payloads {
         queue: queue.clone(),
         by_id,
         trouble: None,

@@ -17,8 +17,8 @@ fn after_samples(mut app: App, change: impl Fn(u64, &mut Sample)) -> App {
     for t in END - 30..=END {
         let mut s = quiet(t);
         change(t, &mut s);
-        send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 1)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     app
 }
@@ -141,7 +141,7 @@ fn without_a_worker_it_says_so_at_the_first_sample() {
     let mut first = quiet(1);
     abandoned_queue(&mut first);
     first.flow = Flow::default();
-    send(&mut app, 1.0, Event::Sample(Box::new(first)));
+    send(&mut app, 1.0, Message::Sample(Box::new(first)));
     let found = app.diagnosis(now_at(1.0));
     assert_eq!((found.name, found.level), ("no-worker", Level::Critical));
     assert_eq!(
@@ -236,9 +236,9 @@ fn jobs_that_arrive_without_a_wake_up_are_noticed_at_the_second_sample() {
             s.vitals.oldest_ready = Reading::exact(Some(waits), s.taken_at);
             s.flow.arrived = Reading::exact(if t >= jobs_since { 10.0 } else { 0.0 }, s.taken_at);
             if t + silent <= END {
-                send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
+                send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 1)));
             }
-            send(&mut app, t as f64, Event::Sample(Box::new(s)));
+            send(&mut app, t as f64, Message::Sample(Box::new(s)));
         }
         app
     };
@@ -292,7 +292,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         let mut app = connected(setup());
         let mut backlog = no_backlog(END);
         backlog.ready = looked(END, false, &[("mail", 900, Some(edges[0])), ("report", 3, Some(edges[1]))]);
-        send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+        send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
         let mut s = quiet(END);
         busy_queue(END, &mut s);
         s.vitals.oldest_ready = Reading::exact(Some(edges[1]), s.taken_at);
@@ -303,7 +303,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         s.activity.pace =
             Some(Pace { last_progress: Some(s.taken_at), runs: vec![mails], ..Pace::default() });
         change(&mut s);
-        send(&mut app, END as f64, Event::Sample(Box::new(s)));
+        send(&mut app, END as f64, Message::Sample(Box::new(s)));
         app
     };
     let same = |_: &mut Sample| ();
@@ -335,7 +335,7 @@ fn a_transaction_that_keeps_dead_rows_is_named() {
         let mut sample = app.sample().unwrap().clone();
         let old = blocker.map(|blocker| OldSnapshot { blocker, read_ms: 430.0 });
         sample.evidence.old_snapshot = Reading::exact(old, sample.taken_at);
-        send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, END as f64, Message::Sample(Box::new(sample)));
         app
     };
     let blocker = VacuumBlocker {
@@ -389,7 +389,7 @@ fn after_a_repair_it_is_recovering_until_the_alert_ends() {
     for t in END + 1..END + 20 {
         let mut s = quiet(t);
         busy_queue(t, &mut s);
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
         names.push(app.diagnosis(now_at(t as f64)).name);
     }
     names.dedup();
@@ -514,7 +514,7 @@ fn the_sentence_of_a_flood_has_its_type_and_its_direction() {
         let running =
             Lease { job_type: "letter".to_owned(), ..lease(second, second, "mail-worker-3", 0, 60) };
         hold(&mut sample, vec![running], &[]);
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     // It needs over three hours, so it isn't catching up.
     super::view::assert_shows(
@@ -538,7 +538,7 @@ fn a_backlog_that_slower_runs_explain_is_no_flood() {
                 .by_type
                 .insert(JobState::Ready, looked(second, false, &[("letter", ready, Some(90.0))]));
             let wake = Wake::new("pgwake_work", 10);
-            send(&mut app, second as f64, Event::Wake(wake));
+            send(&mut app, second as f64, Message::Wake(wake));
             let record = TypeRecord {
                 job_type: "letter".to_owned(),
                 run_s: Some(6.0),
@@ -551,7 +551,7 @@ fn a_backlog_that_slower_runs_explain_is_no_flood() {
             let running =
                 Lease { job_type: "letter".to_owned(), ..lease(second, second, "mail-worker-3", 0, 60) };
             hold(&mut sample, vec![running], &[]);
-            send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+            send(&mut app, second as f64, Message::Sample(Box::new(sample)));
         }
         app.diagnosis(end()).detail
     };

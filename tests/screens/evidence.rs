@@ -15,7 +15,7 @@ fn with(change: impl Fn(&mut Sample)) -> App {
         let mut s = quiet(t);
         s.workers = Reading::exact(vec![worker_row("w-1", t, 1)], s.taken_at);
         change(&mut s);
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     app
 }

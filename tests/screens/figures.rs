@@ -28,17 +28,17 @@ fn foreign(second: u64) -> Sample {
 fn see(app: &mut App, second: u64, change: impl FnOnce(&mut Sample)) {
     let mut sample = foreign(second);
     change(&mut sample);
-    send(app, second as f64, Event::Sample(Box::new(sample)));
+    send(app, second as f64, Message::Sample(Box::new(sample)));
 }
 
 fn lose_both_connections(app: &mut App, at: f64) {
     let server = app.live().server.clone().unwrap();
     let loss = ErrorDetails::new(Some("57P01"), "terminating connection");
-    send(app, at, Event::Listen(Listen::Down { loss: loss.clone(), up_ms: 1 }));
-    send(app, at, Event::Link(Link::Down(loss)));
-    send(app, at + 2.0, Event::Link(Link::Up(Box::new(server))));
+    send(app, at, Message::Listen(Listen::Down { loss: loss.clone(), up_ms: 1 }));
+    send(app, at, Message::Link(Link::Down(loss)));
+    send(app, at + 2.0, Message::Link(Link::Up(Box::new(server))));
     let up = Listen::Up { pid: 7, channels: Vec::new(), phases: Phases::default(), again: true };
-    send(app, at + 3.0, Event::Listen(up));
+    send(app, at + 3.0, Message::Listen(up));
 }
 
 fn focus_tiles(app: &mut App) {
@@ -196,7 +196,7 @@ fn a_click_selects_a_figure_and_a_second_one_opens_it() {
 #[test]
 fn the_chart_marks_an_action() {
     let mut app = calm();
-    send(&mut app, END as f64 - 5.0, Event::Action(ActionEvent::FaultDone { text: "done".into() }));
+    send(&mut app, END as f64 - 5.0, Message::Action(ActionEvent::FaultDone { text: "done".into() }));
     let shown = rows(&app, (100, 40));
     let title = shown.iter().position(|row| row.starts_with('╭')).unwrap();
     assert!(shown[title].contains('◆'), "{}", shown.join("\n"));

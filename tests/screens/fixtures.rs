@@ -11,8 +11,8 @@ use pgwake::tui::state::{App, Msg, Setup, update};
 use super::estimated::{add_estimates, start_anew};
 pub use super::readings::*;
 
-pub fn send(app: &mut App, seconds: f64, mut event: Event) {
-    if let Event::Sample(sample) = &mut event {
+pub fn send(app: &mut App, seconds: f64, mut event: Message) {
+    if let Message::Sample(sample) = &mut event {
         add_estimates(app, sample);
     }
     update(app, Msg::Event(Box::new(event)), now_at(seconds));
@@ -58,14 +58,14 @@ pub fn asked(intents: &[Intent]) -> Operation {
 
 pub fn connected(setup: Setup) -> App {
     let mut app = App::new(setup);
-    send(&mut app, 0.1, Event::Link(Link::Up(Box::new(server()))));
+    send(&mut app, 0.1, Message::Link(Link::Up(Box::new(server()))));
     let listen = Listen::Up {
         pid: 4101,
         channels: vec!["pgwake_work".into()],
         phases: Phases { connected_ms: 12, listening_ms: 21 },
         again: false,
     };
-    send(&mut app, 0.2, Event::Listen(listen));
+    send(&mut app, 0.2, Message::Listen(listen));
     app
 }
 
@@ -228,7 +228,7 @@ fn slow(app: &mut App, second: u64, mut backlog: Backlog) {
             *jobs = Reading::new(counted.clone(), jobs.quality(), sample.taken_at);
         }
     }
-    send(app, second as f64, Event::Backlog(Box::new(backlog)));
+    send(app, second as f64, Message::Backlog(Box::new(backlog)));
 }
 
 /// The job list of the type `mail.send`.
@@ -426,7 +426,7 @@ pub fn vacuum_blockers() -> Vec<VacuumBlocker> {
 pub fn empty() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
-        send(&mut app, t as f64, Event::Sample(Box::new(quiet(t))));
+        send(&mut app, t as f64, Message::Sample(Box::new(quiet(t))));
     }
     slow(&mut app, END - 4, no_backlog(END - 4));
     app
@@ -436,8 +436,8 @@ pub fn empty() -> App {
 pub fn stale() -> App {
     let mut app = connected(setup());
     for t in 1..=END - 30 {
-        send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 3)));
-        send(&mut app, t as f64, Event::Sample(Box::new(flowing(t, 3.0, 3.0, 120))));
+        send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 3)));
+        send(&mut app, t as f64, Message::Sample(Box::new(flowing(t, 3.0, 3.0, 120))));
     }
     slow(&mut app, END - 60, some_backlog(END - 60));
     app
@@ -471,7 +471,7 @@ pub fn no_privilege() -> App {
         let hidden = Hidden { sessions: 12, role: "\"watcher\"".into() };
         s.evidence = Evidence { hidden: Reading::exact(hidden, s.taken_at), ..Evidence::default() };
         s.cost = Cost { pass_ms: 1.1, interval_ms: 1000, effective_ms: 1000 };
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     let mut b = Backlog::empty("jobs", server_time(END - 4));
     let no = || Reading::unknown(Trouble::NoPrivilege);
@@ -487,12 +487,12 @@ fn build_working() -> App {
     let mut setup = setup();
     setup.worker = pgwake::tui::state::WorkerSetup::Available { handler: "simulate".into() };
     let mut app = connected(setup);
-    send(&mut app, 1.0, Event::Worker(WorkerEvent::Started { name: "mail-worker-3".into() }));
+    send(&mut app, 1.0, Message::Worker(WorkerEvent::Started { name: "mail-worker-3".into() }));
     for t in 1..=END {
-        send(&mut app, t as f64, Event::Sample(Box::new(flowing(t, 30.0, 31.0, 12))));
-        send(&mut app, t as f64 + 0.1, Event::Wake(Wake::new("pgwake_work", 3)));
-        send(&mut app, t as f64 + 0.9, Event::Moments(one_gets_the_job(t)));
-        send(&mut app, t as f64 + 0.9, Event::Moments(another_finds_nothing(t)));
+        send(&mut app, t as f64, Message::Sample(Box::new(flowing(t, 30.0, 31.0, 12))));
+        send(&mut app, t as f64 + 0.1, Message::Wake(Wake::new("pgwake_work", 3)));
+        send(&mut app, t as f64 + 0.9, Message::Moments(one_gets_the_job(t)));
+        send(&mut app, t as f64 + 0.9, Message::Moments(another_finds_nothing(t)));
     }
     app
 }
@@ -526,9 +526,9 @@ fn another_finds_nothing(t: u64) -> Moments {
 fn build_calm() -> App {
     let mut app = connected(setup());
     for t in 1..=END {
-        send(&mut app, t as f64, Event::Sample(Box::new(flowing(t, 3.0, 3.0, 0))));
+        send(&mut app, t as f64, Message::Sample(Box::new(flowing(t, 3.0, 3.0, 0))));
         if t % 20 == 0 {
-            send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 3)));
+            send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 3)));
         }
     }
     let mut b = some_backlog(END - 4);
@@ -568,22 +568,22 @@ fn build_busy() -> App {
             ("mail-worker-7", Some(t as i64 - 40), None),
         ];
         hold(&mut s, leases, &beats);
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
-        send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 40)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 40)));
         if t == 280 {
             let loss = ErrorDetails {
                 sqlstate: Some("57P01".into()),
                 message: "terminating connection due to administrator command".into(),
             };
-            send(&mut app, 280.2, Event::Listen(Listen::Down { loss, up_ms: 7_980_000 }));
+            send(&mut app, 280.2, Message::Listen(Listen::Down { loss, up_ms: 7_980_000 }));
             let phases = Phases { connected_ms: 600, listening_ms: 700 };
             let up = Listen::Up { pid: 4188, channels: vec!["pgwake_work".into()], phases, again: true };
-            send(&mut app, 280.9, Event::Listen(up));
+            send(&mut app, 280.9, Message::Listen(up));
             let back = Recovery { phases, scanned_ms: 800, jobs: 3 };
-            send(&mut app, 281.0, Event::Worker(WorkerEvent::Recovered(back)));
+            send(&mut app, 281.0, Message::Worker(WorkerEvent::Recovered(back)));
             let drained =
                 WorkerEvent::Drained { queue: "jobs".into(), reason: ScanReason::Notify, jobs: 1000 };
-            send(&mut app, 290.0, Event::Worker(drained));
+            send(&mut app, 290.0, Message::Worker(drained));
         }
     }
     let mut b = some_backlog(END - 4);
@@ -599,7 +599,7 @@ fn build_busy() -> App {
     let rows = s.workers.map(|w| w.iter().cloned().chain([legacy]).collect());
     s.workers = rows;
     s.pass += 1;
-    send(&mut app, END as f64 + 0.2, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64 + 0.2, Message::Sample(Box::new(s)));
     app
 }
 
@@ -627,8 +627,8 @@ fn build_stuck() -> App {
         leases.push(Lease { expires: None, ..lease(t, 990, "by-hand", 4_000, 0) });
         hold(&mut s, leases, &[("invoice-worker-1", Some(3), Some(512))]);
         s.cost = Cost { pass_ms: 180.0, interval_ms: 1000, effective_ms: 3600 };
-        send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 40)));
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 40)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     let mut b = some_backlog(END - 4);
     b.ready =
@@ -645,17 +645,17 @@ fn build_lost() -> App {
     let mut app = connected(setup());
     for t in 1..=END - 30 {
         let s = flowing(t, 30.0 + (t % 9) as f64, 31.0 + (t % 7) as f64, 120);
-        send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 30)));
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 30)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     let loss = |text: &str| ErrorDetails { sqlstate: None, message: text.into() };
     let closed = ErrorDetails { sqlstate: Some("57P01".into()), message: "terminating connection".into() };
-    send(&mut app, 270.5, Event::Link(Link::Down(closed.clone())));
-    send(&mut app, 270.5, Event::Listen(Listen::Down { loss: closed, up_ms: 270_000 }));
+    send(&mut app, 270.5, Message::Link(Link::Down(closed.clone())));
+    send(&mut app, 270.5, Message::Listen(Listen::Down { loss: closed, up_ms: 270_000 }));
     for (attempt, t) in [(1, 271.0), (2, 275.0), (3, 283.0), (4, 297.0)] {
         let loss = loss("db-1:5432: connection refused");
-        send(&mut app, t, Event::Link(Link::Retry { attempt, after_ms: 8_000, loss: loss.clone() }));
-        send(&mut app, t, Event::Listen(Listen::Retry { attempt, after_ms: 8_000, loss }));
+        send(&mut app, t, Message::Link(Link::Retry { attempt, after_ms: 8_000, loss: loss.clone() }));
+        send(&mut app, t, Message::Listen(Listen::Retry { attempt, after_ms: 8_000, loss }));
     }
     slow(&mut app, END - 45, some_backlog(END - 45));
     app
@@ -682,11 +682,11 @@ fn build_hostile() -> App {
         }
         leases[3].id = clean("\u{9b}31m-7f3c2c1e-9b1a-4d5e-8f70-1a2b3c4d5e6f");
         hold(&mut s, leases, &[]);
-        send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 3)));
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 3)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     let text = clean("job 17 failed: \u{1b}]0;owned\u{7} ") + &clean(&"エラー ".repeat(40));
-    send(&mut app, 299.0, Event::Note(Note { warn: true, text }));
+    send(&mut app, 299.0, Message::Note(Note { warn: true, text }));
     let mut b = some_backlog(END - 4);
     b.ready = looked(END - 4, false, &[("メール.送信\u{7}\u{202e}x", 41, Some(1.0)), ("", 3, Some(2.0))]);
     slow(&mut app, END - 4, b);
@@ -696,7 +696,7 @@ fn build_hostile() -> App {
     all[1].query = Some(clean("select '\u{9b}31m'\n-- 👩‍👩‍👧‍👦"));
     s.sessions = Reading::exact(all, s.taken_at);
     s.pass += 1;
-    send(&mut app, END as f64 + 0.2, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64 + 0.2, Message::Sample(Box::new(s)));
     app
 }
 
@@ -716,10 +716,10 @@ fn build_library() -> App {
     facts.channel = Some("ch_pgqueuer".into());
     facts.channels = vec!["ch_pgqueuer".into()];
     facts.library = Some("PgQueuer".into());
-    send(&mut app, 0.1, Event::Link(Link::Up(Box::new(found))));
+    send(&mut app, 0.1, Message::Link(Link::Up(Box::new(found))));
     let channels = vec!["ch_pgqueuer".into()];
     let up = Listen::Up { pid: 4101, channels, phases: Phases::default(), again: false };
-    send(&mut app, 0.2, Event::Listen(up));
+    send(&mut app, 0.2, Message::Listen(up));
     let in_queue = |mut l: Lease, queue: &str| {
         l.job_type = format!("{queue}/{}", l.job_type);
         l.named_queue = Some(queue.into());
@@ -738,9 +738,9 @@ fn build_library() -> App {
         s.vitals.fallback_share =
             Reading::unknown(Trouble::NotApplicable("not reported by PgQueuer".into()));
         s.flow.done = Reading::exact(11.0, at);
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
         if t % 4 == 0 {
-            send(&mut app, t as f64, Event::Wake(Wake::new("ch_pgqueuer", 3)));
+            send(&mut app, t as f64, Message::Wake(Wake::new("ch_pgqueuer", 3)));
         }
     }
     let mut b = some_backlog(END - 4);

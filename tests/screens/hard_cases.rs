@@ -22,7 +22,7 @@ fn watched(change: impl Fn(&mut Sample, u64)) -> App {
         sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
         sample.ways.is_foreign = true;
         change(&mut sample, second);
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     app
 }
@@ -138,7 +138,7 @@ fn the_events_say_in_the_words_of_the_verdict_that_a_type_failed_and_no_longer_d
         let mut sample = flowing(second, 4.0, 4.0, 0);
         with_types(&mut sample, second, &[("charge", 20, 0)]);
         sample.activity.last_jobs = Reading::exact(LastJobs::default(), sample.taken_at);
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     let events = Vec::from_iter(app.world().log.newest().map(|line| line.text.as_str()));
     for event in ["jobs: charge jobs fail: card declined", "jobs: charge jobs no longer fail"] {
@@ -196,7 +196,7 @@ fn send_past(app: &mut App, second: u64, ends: Vec<TypeStretch>) {
     send(
         app,
         second as f64,
-        Event::LastHour(Box::new(LastHour { queue: "jobs".to_owned(), rebuilt, reported: None })),
+        Message::LastHour(Box::new(LastHour { queue: "jobs".to_owned(), rebuilt, reported: None })),
     );
 }
 

@@ -31,8 +31,8 @@ fn said(change: impl Fn(&mut Sample)) -> Said {
     let mut tracker = Watch::new(Thresholds::default(), 30.0);
     tracker.observe(&sample, None);
     let mut exporter = Exporter::new(Thresholds::default(), 30.0);
-    exporter.add(Event::Link(Link::Up(Box::new(server()))), Duration::ZERO);
-    exporter.add(Event::Sample(Box::new(sample.clone())), Duration::ZERO);
+    exporter.add(Message::Link(Link::Up(Box::new(server()))), Duration::ZERO);
+    exporter.add(Message::Sample(Box::new(sample.clone())), Duration::ZERO);
     let page = exporter.text(Duration::ZERO);
     let metric = page.lines().find(|line| line.starts_with("pgwake_health_unknown")).unwrap();
     Said {

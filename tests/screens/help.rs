@@ -117,7 +117,7 @@ fn keys_that_the_queue_refuses_are_neither_in_the_footer_nor_first_in_the_help()
         let mut sample = app.sample().unwrap().clone();
         sample.ways.refuses_pause = is_refused;
         sample.ways.refuses_wake_up = is_refused;
-        send(&mut app, END as f64, pgwake::model::Event::Sample(Box::new(sample)));
+        send(&mut app, END as f64, pgwake::model::Message::Sample(Box::new(sample)));
         press(&mut app, Key::Char('2'));
         assert_eq!(rows(&app, 200, 60)[59].contains("z pause"), !is_refused);
         press(&mut app, Key::Char('?'));

@@ -2,7 +2,7 @@
 
 use pgwake::config::Thresholds;
 use pgwake::diagnosis::{Level, Watch};
-use pgwake::model::Event;
+use pgwake::model::Message;
 use pgwake::recording;
 
 fn headlines(name: &str) -> Vec<pgwake::diagnosis::Diagnosis> {
@@ -12,8 +12,8 @@ fn headlines(name: &str) -> Vec<pgwake::diagnosis::Diagnosis> {
     let mut headlines = Vec::new();
     for stamped in recorded.events {
         match stamped.event {
-            Event::Backlog(backlog) => tracker.set_backlog(*backlog),
-            Event::Sample(sample) => {
+            Message::Backlog(backlog) => tracker.set_backlog(*backlog),
+            Message::Sample(sample) => {
                 tracker.observe(&sample, None);
                 headlines.push(tracker.diagnose(&sample));
             }

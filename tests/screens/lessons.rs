@@ -101,7 +101,7 @@ fn every_step_of_every_lesson_has_its_sql_and_the_timelines_on_a_small_screen() 
 #[test]
 fn a_lesson_gives_away_nothing_before_it_has_happened() {
     let mut begun = events(Lesson::Folding);
-    let first_guide = begun.iter().position(|it| matches!(it.event, Event::Guide(_))).unwrap();
+    let first_guide = begun.iter().position(|it| matches!(it.event, Message::Guide(_))).unwrap();
     begun.truncate(first_guide + 1);
     let shown = Played::new(begun).rows(SMALL).concat();
     assert!(shown.contains("How many of 1,000 equal wake-ups"), "{shown}");
@@ -169,7 +169,7 @@ fn a_wide_screen_has_the_sql_beside_each_step_and_enter_opens_a_step() {
 #[test]
 fn no_lesson_starts_beside_the_dashboards_own_worker() {
     let mut played = Played::new(events(Lesson::Broadcast));
-    let started = Event::Worker(WorkerEvent::Started { name: "me".to_owned() });
+    let started = Message::Worker(WorkerEvent::Started { name: "me".to_owned() });
     update(&mut played.app, Msg::Event(Box::new(started)), played.now);
     assert_eq!(played.press(Key::Char('o')), []);
     row(&played.rows(SMALL), "your worker would take the lesson's jobs");
@@ -200,7 +200,7 @@ fn a_lesson_keeps_its_statements_and_timelines_on_a_small_screen_long_after_its_
 #[test]
 fn a_lesson_that_begins_before_the_dashboard_has_connected_keeps_its_first_steps() {
     let mut events = events(Lesson::NobodyListens);
-    let first = events.iter().position(|e| matches!(e.event, Event::Moments(_))).unwrap();
+    let first = events.iter().position(|e| matches!(e.event, Message::Moments(_))).unwrap();
     let step = Stamped { mono_ms: 0, ..events.remove(first) };
     events.insert(0, step);
     row(&Played::new(events).rows((140, 42)), "are stopped, so nobody listens");
@@ -210,7 +210,7 @@ fn a_lesson_that_begins_before_the_dashboard_has_connected_keeps_its_first_steps
 fn an_old_recording_of_a_lesson_has_steps_without_sql() {
     let mut events = events(Lesson::AtCommit);
     for event in &mut events {
-        if let Event::Guide(guide) = &mut event.event {
+        if let Message::Guide(guide) = &mut event.event {
             guide.script = LessonScript::default();
         }
     }

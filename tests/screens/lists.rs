@@ -56,8 +56,8 @@ fn show(app: &mut App, second: u64, sample: Sample) {
     let mut backlog = no_backlog(second);
     backlog.ready = looked(second, false, &counts);
     backlog.running = looked(second, false, &counts);
-    send(app, second as f64, Event::Backlog(Box::new(backlog)));
-    send(app, second as f64, Event::Sample(Box::new(sample)));
+    send(app, second as f64, Message::Backlog(Box::new(backlog)));
+    send(app, second as f64, Message::Sample(Box::new(sample)));
 }
 
 fn watching(sample: Sample) -> App {
@@ -184,7 +184,7 @@ fn a_long_name_takes_the_room_that_other_columns_leave() {
 fn a_release_says_how_long_the_job_is_held_and_what_is_usual() {
     let mut app = watching(library(END, vec![job(END, 1, "pool-1", 720)]));
     let preview = preview(asked(&keys(&mut app, "3r")), "the job", None, 1);
-    send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(preview))));
+    send(&mut app, END as f64, Message::Action(ActionEvent::Preview(Box::new(preview))));
     assert_shows(&app, SMALL, &["Held for 12m00s, usually up to 12.0s"]);
 }
 
@@ -236,8 +236,8 @@ fn a_producer_is_no_live_worker_names_are_whole_and_internal_types_come_last() {
     let mut backlog = no_backlog(END);
     backlog.ready = looked(END, false, &[("__pgboss__send-it", 1, Some(0.1)), (long, 1, Some(0.1))]);
     let mut app = empty();
-    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     assert_eq!(app.types().last().unwrap().job_type, "__pgboss__send-it");
     assert!(!text(&app, SMALL).contains(" api "), "a producer holds no lease");
     keys(&mut app, "4");

@@ -22,7 +22,7 @@ pub fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
 fn on_job(id: &str) -> App {
     let mut app = busy();
     keys(&mut app, "2j\n");
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     keys(&mut app, "g");
     for _ in 0..9 {
         if app.table(List::Jobs).selection.key().is_some_and(|key| key.id == id) {
@@ -41,7 +41,7 @@ fn popup(app: &App) -> &Popup {
 }
 
 fn act(app: &mut App, event: ActionEvent) -> Vec<Intent> {
-    update(app, Msg::Event(Box::new(Event::Action(event))), end())
+    update(app, Msg::Event(Box::new(Message::Action(event))), end())
 }
 
 /// Presses keys that start an operation, and delivers the preview it asks for.
@@ -209,7 +209,7 @@ fn a_failed_job_shows_its_error_once() {
             Reading::exact(JobLog { attempts: vec![attempt; 2], ..JobLog::default() }, server_time(END));
         Some(job)
     });
-    send(&mut app, END as f64, Event::Job(Box::new(detail)));
+    send(&mut app, END as f64, Message::Job(Box::new(detail)));
     let shown = super::view::text(&app, (120, 36));
     assert!(shown.contains("pay.rs:7") && shown.matches(error).count() == 1, "{shown}");
 }
@@ -276,7 +276,7 @@ fn confirming_after_the_connection_is_lost_is_refused() {
     let mut app = busy();
     ask(&mut app, "3r", None, 1);
     let loss = ErrorDetails { sqlstate: None, message: "connection reset".into() };
-    send(&mut app, END as f64, Event::Link(Link::Down(loss)));
+    send(&mut app, END as f64, Message::Link(Link::Down(loss)));
     assert_eq!(keys(&mut app, "\n"), []);
     assert!(
         matches!(&popup(&app).phase, Phase::Over { ok: false, text } if text.contains("connection reset"))
@@ -302,12 +302,12 @@ fn a_job_in_the_wrong_state_is_refused_with_its_state_and_advice() {
 fn job_keys_work_in_a_job_opened_from_the_job_or_lease_list() {
     let mut app = on_job("4400");
     keys(&mut app, "\n");
-    send(&mut app, END as f64, Event::Job(Box::new(detail_of("4400", END))));
+    send(&mut app, END as f64, Message::Job(Box::new(detail_of("4400", END))));
     assert!(matches!(asked(&keys(&mut app, "a")), Operation::Jobs { action: JobAction::Retry, .. }));
     let mut app = busy();
     let look = Intent::Job { queue: "jobs".into(), id: "4700".into(), payload: false };
     assert_eq!(keys(&mut app, "3\n"), [look]);
-    send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, false))));
+    send(&mut app, END as f64, Message::Job(Box::new(job_4700(END, false))));
     assert!(matches!(asked(&keys(&mut app, "r")), Operation::Jobs { action: JobAction::Release, .. }));
 }
 
@@ -382,7 +382,7 @@ fn a_standby_refuses_releases_but_allows_cancelling_a_query() {
     let mut app = busy();
     let mut standby = server();
     standby.role = Role::Standby;
-    send(&mut app, END as f64, Event::Link(Link::Up(Box::new(standby))));
+    send(&mut app, END as f64, Message::Link(Link::Up(Box::new(standby))));
     assert_eq!(keys(&mut app, "R"), []);
     assert!(app.dialog().is_none() && app.notice(end()).is_some_and(|n| n.contains("standby")));
     assert_eq!(keys(&mut app, "5C"), []);
@@ -399,13 +399,13 @@ fn a_job_that_was_opened_from_an_event_is_changed_in_its_own_queue() {
         what: "renew".into(),
         unanswered: false,
     };
-    send(&mut app, END as f64, Event::Worker(lost));
+    send(&mut app, END as f64, Message::Worker(lost));
     let look = Intent::Job { queue: "outbox".into(), id: "4700".into(), payload: false };
     assert_eq!(keys(&mut app, "7\n"), [look]);
     send(
         &mut app,
         END as f64,
-        Event::Job(Box::new(JobDetail { queue: "outbox".into(), ..job_4700(END, false) })),
+        Message::Job(Box::new(JobDetail { queue: "outbox".into(), ..job_4700(END, false) })),
     );
     assert!(matches!(asked(&keys(&mut app, "r")), Operation::Jobs { queue, .. } if queue == "outbox"));
 }
@@ -428,7 +428,7 @@ fn retrying_all_jobs_of_a_cause_respects_the_filter() {
         None => panic!("no cause"),
     };
     let jobs = JobList { query: app.jobs_view().unwrap().query.clone(), ..jobs_of_mail(END) };
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs)));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs)));
     let Operation::Jobs { which: Which::All(only), .. } = asked(&keys(&mut app, "/smtp\nA")) else {
         panic!("not all jobs")
     };

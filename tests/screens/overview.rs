@@ -27,7 +27,7 @@ fn locked() -> App {
     s.workers = Reading::exact(vec![worker_row("w-1", END, 1)], s.taken_at);
     let by = RowLocker { pid: Some(4711), seconds: Some(90.0), rows: 20, ..RowLocker::default() };
     s.evidence.locked_rows = Reading::exact(LockedRows { seen: 20, by: vec![by] }, s.taken_at);
-    send(&mut app, END as f64, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64, Message::Sample(Box::new(s)));
     app
 }
 
@@ -68,7 +68,7 @@ fn the_wake_up_timeline_ends_when_the_connection_is_lost() {
     };
     assert!(lane(&app, END as f64) > 80);
     let loss = ErrorDetails { sqlstate: None, message: "the server closed the connection".into() };
-    send(&mut app, END as f64 + 0.1, Event::Link(Link::Down(loss)));
+    send(&mut app, END as f64 + 0.1, Message::Link(Link::Down(loss)));
     assert!(lane(&app, END as f64 + 8.0) < 50, "nothing is known of the time since then");
 }
 
@@ -77,7 +77,7 @@ fn a_vital_sign_beyond_its_limit_is_never_healthy() {
     let mut app = connected(setup());
     let mut s = flowing(END, 3.0, 3.0, 0);
     s.vitals.claim_success = Reading::exact(Some(0.589), s.taken_at);
-    send(&mut app, END as f64, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64, Message::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
     assert!(shown[2].starts_with("▶▲ claims return no jobs"), "{}", shown[2]);
     assert!(shown.concat().contains("▲ 58.9% ok"), "{shown:?}");
@@ -97,7 +97,7 @@ fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
     let mut shown = |second: u64, ready: Reading<u64>| {
         let mut s = quiet(second);
         s.counts.ready = ready;
-        send(&mut app, second as f64, Event::Sample(Box::new(s)));
+        send(&mut app, second as f64, Message::Sample(Box::new(s)));
         rows(&app, 120, second as f64).join("\n")
     };
     let last = Reading::at_least(10_000, quiet(1).taken_at);
@@ -109,9 +109,9 @@ fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
 #[test]
 fn a_type_without_jobs_stays_in_the_list_for_ten_minutes() {
     let mut app = connected(setup());
-    send(&mut app, END as f64, Event::Backlog(Box::new(some_backlog(END))));
+    send(&mut app, END as f64, Message::Backlog(Box::new(some_backlog(END))));
     let mut ready_after = |seconds: u64| {
-        send(&mut app, (END + seconds) as f64, Event::Backlog(Box::new(no_backlog(END + seconds))));
+        send(&mut app, (END + seconds) as f64, Message::Backlog(Box::new(no_backlog(END + seconds))));
         app.types().iter().find(|line| line.job_type == "search.index").map(|line| line.jobs[0])
     };
     assert_eq!([ready_after(5), ready_after(590), ready_after(610)], [Some(None), Some(None), None]);
@@ -126,8 +126,8 @@ fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
         .groups
         .by_type
         .insert(JobState::Ready, looked(END, false, &[("mail", 893, None), ("sms", 7, None)]));
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
-    send(&mut app, END as f64, Event::Backlog(Box::new(no_backlog(END))));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(no_backlog(END))));
     super::view::assert_shows(&app, (80, 24), &[" 900 ready  notify", "· 900 ready", " 893 "]);
     assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }
@@ -142,7 +142,7 @@ fn leases_that_rest_show_their_age_and_do_not_grow_longer_meanwhile() {
     s.counts.running = Reading::exact(1, read_at);
     s.leases = Reading::exact(vec![lease], read_at);
     s.holders = Reading::exact(vec![holder], read_at);
-    send(&mut app, 10.0, Event::Sample(Box::new(s)));
+    send(&mut app, 10.0, Message::Sample(Box::new(s)));
     let screen = rows(&app, 120, 10.0).join("\n");
     assert!(screen.contains("1 held  4s old") && screen.contains(" · 4s old ─"), "{screen}");
     assert!(screen.contains(" 0.3s ") && !screen.contains("4.3s"), "{screen}");

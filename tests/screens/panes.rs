@@ -28,7 +28,7 @@ fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() 
         let mut app = busy();
         let mut s = app.sample().unwrap().clone();
         s.sessions = Reading::exact(sessions(), s.taken_at);
-        send(&mut app, END as f64, Event::Sample(Box::new(s)));
+        send(&mut app, END as f64, Message::Sample(Box::new(s)));
         keys(&mut app, pressed);
         if pressed.starts_with(['3', '4', '5']) {
             let below_frame = format!("\n {} ", title.trim_matches(['╭', '─', ' ']));
@@ -46,7 +46,7 @@ fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() 
 fn the_whole_error_of_the_selected_job_is_read_once_and_can_be_scrolled() {
     let mut app = sized(busy(), WIDE);
     keys(&mut app, "2j\n");
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     let asked = keys(&mut app, "G");
     let [Intent::Job { id, payload: false, .. }] = asked.as_slice() else { panic!("{asked:?}") };
     assert_eq!(keys(&mut app, "kG"), [], "one request at a time");
@@ -56,7 +56,7 @@ fn the_whole_error_of_the_selected_job_is_read_once_and_can_be_scrolled() {
         let facts = facts.clone().unwrap();
         Some(Box::new(JobFacts { error: Some(trace.join("\n")), ..*facts }))
     });
-    send(&mut app, END as f64, Event::Job(Box::new(detail)));
+    send(&mut app, END as f64, Message::Job(Box::new(detail)));
     assert_shows(&app, WIDE, &["│   at frame_0()", "… i shows all"]);
     assert_eq!(keys(&mut app, "iG"), []);
     assert_shows(&app, SMALL, &["at frame_59()"]);
@@ -77,7 +77,7 @@ fn causes_that_differ_only_at_their_end_have_different_rows() {
     };
     let causes = Causes { causes: vec![cause("401"), cause("503")], seen: 10, ..Causes::default() };
     backlog.causes = Reading::exact(causes, backlog.taken_at);
-    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
     keys(&mut app, "2");
     for size in [(60, 18), SMALL, WIDE] {
         assert_shows(&app, size, &["401 ", "503 "]);
@@ -94,7 +94,7 @@ fn a_verdict_with_a_long_name_takes_another_line() {
         let by =
             RowLocker { pid: Some(7), seconds: Some(30.0), rows: 20, application, ..RowLocker::default() };
         s.evidence.locked_rows = Reading::exact(LockedRows { seen: 20, by: vec![by] }, s.taken_at);
-        send(&mut app, second as f64, Event::Sample(Box::new(s)));
+        send(&mut app, second as f64, Message::Sample(Box::new(s)));
         let shown = rows(&app, SMALL);
         let words = shown[2..5].join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(words.contains("locked 20 waiting jobs"), "{words}");
@@ -113,7 +113,7 @@ fn a_cause_shows_its_whole_error_at_every_width() {
     let cause = Cause { cause: "KeyError: *".into(), jobs: 5, example, example_id, ..Cause::default() };
     backlog.causes =
         Reading::exact(Causes { causes: vec![cause], seen: 5, ..Causes::default() }, backlog.taken_at);
-    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
     let whole = ["Newest error (job 77)", "│   File \"pay.py\", line 7", "KeyError: 'currency'"];
     keys(&mut app, "f");
     assert_shows(&app, WIDE, &whole);

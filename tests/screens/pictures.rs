@@ -190,7 +190,7 @@ fn looking() -> App {
     press(&mut app, Key::Char('2'));
     press(&mut app, Key::Char('j'));
     press(&mut app, Key::Enter);
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     app
 }
 
@@ -201,10 +201,10 @@ fn jobs() {
     let mut app = looking();
     press(&mut app, Key::Enter);
     picture("job_asking", &app, "", (80, 24), &dark());
-    send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, false))));
+    send(&mut app, END as f64, Message::Job(Box::new(job_4700(END, false))));
     pictures("job", &app, "");
     press(&mut app, Key::Char('v'));
-    send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, true))));
+    send(&mut app, END as f64, Message::Job(Box::new(job_4700(END, true))));
     picture("job_payload", &app, "", (120, 36), &dark());
     press(&mut app, Key::Char('v'));
     let hidden = text(&buffer(&app, "", (120, 36), &dark()));
@@ -215,7 +215,7 @@ fn jobs() {
 fn ask(app: &mut App, keys: &str, target: &str, typing: Option<(&str, &str)>, jobs: usize) {
     let intents: Vec<Intent> = keys.chars().flat_map(|c| press(app, Key::Char(c))).collect();
     let preview = preview(asked(&intents), target, typing, jobs);
-    send(app, END as f64, Event::Action(ActionEvent::Preview(Box::new(preview))));
+    send(app, END as f64, Message::Action(ActionEvent::Preview(Box::new(preview))));
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn operations() {
     ask(&mut app, "A", "230 failed jobs of type mail.send", None, 230);
     picture("operation_many_jobs", &app, "", (80, 24), &dark());
     press(&mut app, Key::Enter);
-    send(&mut app, END as f64, Event::Action(ActionEvent::Progress(100)));
+    send(&mut app, END as f64, Message::Action(ActionEvent::Progress(100)));
     picture("operation_running", &app, "", (80, 24), &dark());
     let mut app = busy();
     let typing = Some(("the job id", "4720"));

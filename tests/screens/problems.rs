@@ -17,7 +17,7 @@ fn observe(app: &mut App, second: u64, change: impl FnOnce(&mut Sample)) {
     s.workers = Reading::exact(vec![worker_row("alive", second, 1)], s.taken_at);
     s.activity.pace = Some(Default::default());
     change(&mut s);
-    send(app, second as f64, Event::Sample(Box::new(s)));
+    send(app, second as f64, Message::Sample(Box::new(s)));
 }
 
 /// The last of these jobs failed `ago` seconds before the end. Another type has an everyday error.
@@ -41,7 +41,7 @@ fn failures(jobs: u64, ago: i64) -> Backlog {
 }
 
 fn count_failed(app: &mut App, jobs: u64, ago: i64) {
-    send(app, END as f64, Event::Backlog(Box::new(failures(jobs, ago))));
+    send(app, END as f64, Message::Backlog(Box::new(failures(jobs, ago))));
 }
 
 fn end_with(s: &mut Sample, types: &[&str], outcomes: &Outcomes) {
@@ -210,7 +210,7 @@ fn the_report_keeps_solved_problems_and_a_retry_that_stopped() {
         text: "509 of 510 jobs retried".into(),
         ..Ended::default()
     };
-    send(&mut app, END as f64, Event::Action(ActionEvent::Ended(ended)));
+    send(&mut app, END as f64, Message::Action(ActionEvent::Ended(ended)));
     let text = report(&mut app);
     let (problems, done) = text.split_once("What was done").unwrap();
     for part in
@@ -229,9 +229,9 @@ fn backlog_of(types: &[(&str, u64, Option<f64>)]) -> App {
         backlog.ready = looked(second, false, types);
         let mut sample = flowing(second, 2.0, 4.0, types.iter().map(|(_, jobs, _)| jobs).sum());
         sample.vitals.oldest_ready = Reading::exact(Some(90.0), sample.taken_at);
-        send(&mut app, second as f64, Event::Wake(pgwake::model::Wake::new("pgwake_work", 1)));
-        send(&mut app, second as f64, Event::Backlog(Box::new(backlog)));
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Wake(pgwake::model::Wake::new("pgwake_work", 1)));
+        send(&mut app, second as f64, Message::Backlog(Box::new(backlog)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     app
 }
@@ -302,7 +302,7 @@ fn failing_photos(queue: &str) -> App {
     for (of, queue) in backlog.ready.current_mut().unwrap().types.iter_mut().zip([queue, "default"]) {
         of.named_queue = Some(queue.to_owned());
     }
-    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
     observe(&mut app, END, |s| fail(s, &[&photo]));
     app
 }
@@ -313,6 +313,6 @@ fn a_pause_that_stops_a_healthy_type_is_not_offered_and_its_dialog_names_that_ty
     let mut app = failing_photos("default");
     assert!(!text(&app, SMALL).contains("z pause"), "{}", text(&app, SMALL));
     let shown = Preview::new(asked(&keys(&mut app, "z")), "jobs of queue default", "");
-    send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(shown))));
+    send(&mut app, END as f64, Message::Action(ActionEvent::Preview(Box::new(shown))));
     assert_shows(&app, SMALL, &["This also stops mail."]);
 }

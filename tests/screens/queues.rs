@@ -2,16 +2,16 @@
 
 use pgwake::config::keys::Key;
 use pgwake::diagnosis::Watch;
-use pgwake::model::{Event, Intent, Link, NotifyLock, QueueFacts, Reading, Sample, Server};
+use pgwake::model::{Intent, Link, Message, NotifyLock, QueueFacts, Reading, Sample, Server};
 use pgwake::tui::state::{App, Msg, update};
 
 use super::fixtures::{no_backlog, now_at, press, quiet, send, server, setup};
 
-fn with_queues(names: &[&str]) -> Event {
+fn with_queues(names: &[&str]) -> Message {
     let like = server().queues.remove(0);
     let queue =
         |name: &&str| QueueFacts { name: name.to_string(), relation: name.to_string(), ..like.clone() };
-    Event::Link(Link::Up(Box::new(Server { queues: names.iter().map(queue).collect(), ..server() })))
+    Message::Link(Link::Up(Box::new(Server { queues: names.iter().map(queue).collect(), ..server() })))
 }
 
 fn names(app: &App) -> Vec<&str> {
@@ -26,15 +26,15 @@ fn shown(app: &App) -> &str {
 fn a_queue_that_is_gone_neither_goes_stale_nor_mutes_the_alerts_of_the_server() {
     let mut app = App::new(setup());
     send(&mut app, 0.0, with_queues(&["jobs", "outbox"]));
-    send(&mut app, 0.0, Event::Sample(Box::new(quiet(0))));
+    send(&mut app, 0.0, Message::Sample(Box::new(quiet(0))));
     send(&mut app, 1.0, with_queues(&["outbox"]));
     // The slow sampler may still deliver its figures.
-    send(&mut app, 1.0, Event::Backlog(Box::new(no_backlog(1))));
+    send(&mut app, 1.0, Message::Backlog(Box::new(no_backlog(1))));
     for second in 1..40 {
         let mut sample = Sample { queue: "outbox".into(), ..quiet(second) };
         let lock = NotifyLock { holder: Some(7), waiters: 2, ..NotifyLock::default() };
         sample.notify_lock = Reading::exact(lock, sample.taken_at);
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
         update(&mut app, Msg::Tick, now_at(second as f64));
     }
     assert_eq!(names(&app), ["outbox"]);

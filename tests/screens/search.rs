@@ -1,7 +1,7 @@
 //! A search of the whole table, and the latest jobs of the selected type.
 
 use pgwake::config::keys::Key;
-use pgwake::model::{Event, Intent, JobList, JobQuery, Reading, SearchProgress, Trouble};
+use pgwake::model::{Intent, JobList, JobQuery, Message, Reading, SearchProgress, Trouble};
 use pgwake::tui::state::{App, Msg, update};
 
 use super::fixtures::*;
@@ -17,7 +17,7 @@ fn search(text: &str) -> (App, JobQuery) {
 }
 
 fn answer(app: &mut App, list: JobList) -> String {
-    send(app, END as f64, Event::Jobs(Box::new(list)));
+    send(app, END as f64, Message::Jobs(Box::new(list)));
     rows(app, 80, 24).join("\n")
 }
 

@@ -71,12 +71,12 @@ fn apps() -> &'static [App] {
                     press(&mut app, if c == '\n' { Key::Enter } else { Key::Char(c) });
                 }
                 // Deliver the job list, in case the keys asked for it.
-                send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+                send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
                 all.push(app.clone());
                 if keys == "2\n" {
                     press(&mut app, Key::Enter);
                     press(&mut app, Key::Char('v'));
-                    send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, true))));
+                    send(&mut app, END as f64, Message::Job(Box::new(job_4700(END, true))));
                     all.push(app);
                 }
             }

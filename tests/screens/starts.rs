@@ -86,7 +86,7 @@ fn workers_that_have_run_these_jobs_and_take_none_any_more_need_a_restart() {
     sample.activity.pace.as_mut().unwrap().runs = vec![mail];
     assert_eq!(verdict(&sample).name, "nothing-starts");
     let mut app = connected(Setup { read_only: Some("--read-only".to_owned()), ..setup() });
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     assert_shows(&app, (80, 24), &["no job starts", "restart the workers"]);
 }
 

@@ -46,7 +46,7 @@ fn enter_before_the_preview_confirms_nothing_and_says_so() {
     assert_eq!(press(&mut app, Key::Enter), []);
     assert_shows(&app, SMALL, &["Enter was ignored"]);
     let answer = ActionEvent::Preview(Box::new(preview(operation, "job 4700", None, 1)));
-    assert_eq!(update(&mut app, Msg::Event(Box::new(Event::Action(answer))), end()), []);
+    assert_eq!(update(&mut app, Msg::Event(Box::new(Message::Action(answer))), end()), []);
 }
 
 #[test]
@@ -63,9 +63,9 @@ fn stopping() -> App {
     let mut app = connected(with);
     let mut sample = flowing(END, 3.0, 3.0, 1_204);
     sample.vitals.oldest_ready = Reading::exact(Some(75.0), sample.taken_at);
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     keys(&mut app, "w\n");
-    send(&mut app, END as f64, Event::Worker(WorkerEvent::Started { name: "me".into() }));
+    send(&mut app, END as f64, Message::Worker(WorkerEvent::Started { name: "me".into() }));
     assert_eq!(keys(&mut app, "w"), [Intent::Worker { on: false }]);
     app
 }
@@ -74,7 +74,7 @@ fn stopping() -> App {
 fn a_narrow_screen_shows_that_the_worker_stops_and_that_it_has_stopped() {
     let mut app = stopping();
     assert_shows(&app, SMALL, &["worker stopping"]);
-    send(&mut app, END as f64, Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble: None }));
+    send(&mut app, END as f64, Message::Worker(WorkerEvent::Stopped { given_back: 0, trouble: None }));
     assert_shows(&app, SMALL, &["worker stopped"]);
 }
 
@@ -85,7 +85,7 @@ fn w_while_the_worker_stops_asks_for_a_new_one() {
 }
 
 fn table_event(app: &mut App, event: TableEvent) -> Vec<Intent> {
-    update(app, Msg::Event(Box::new(Event::Table(event))), end())
+    update(app, Msg::Event(Box::new(Message::Table(event))), end())
 }
 
 fn reading(is_unsaved: bool) -> TableEvent {

@@ -21,7 +21,7 @@ fn notice(app: &App) -> &str {
 fn next(app: &mut App, leases: Vec<Lease>) {
     let mut s = flowing(END, 3.0, 3.0, 1);
     hold(&mut s, leases, &[]);
-    send(app, END as f64 + 0.2, Event::Sample(Box::new(s)));
+    send(app, END as f64 + 0.2, Message::Sample(Box::new(s)));
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn z_pauses_the_selected_type_and_resumes_a_paused_one() {
         ..Pause::default()
     };
     s.pauses = Reading::exact(vec![pause], s.taken_at);
-    send(&mut app, END as f64 + 0.2, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64 + 0.2, Message::Sample(Box::new(s)));
     let found = app.diagnosis(end());
     assert!(found.detail.ends_with("paused: mail.send"), "{found:?}");
     assert_eq!(keys(&mut app, "z"), ask(false));
@@ -102,14 +102,14 @@ fn tab_goes_through_the_lists_of_a_screen() {
 #[test]
 fn the_cursor_stays_on_a_type_that_was_acted_on() {
     let mut app = calm();
-    send(&mut app, END as f64, Event::Backlog(Box::new(some_backlog(END))));
+    send(&mut app, END as f64, Message::Backlog(Box::new(some_backlog(END))));
     let name = app.types()[0].job_type.clone();
     keys(&mut app, "z");
     press(&mut app, Key::Esc);
     let mut counts = some_backlog(END + 1);
     counts.ready =
         looked(END + 1, false, &[("another", 9_999, Some(900.0)), (name.as_str(), 1, Some(1.0))]);
-    send(&mut app, END as f64 + 1.0, Event::Backlog(Box::new(counts)));
+    send(&mut app, END as f64 + 1.0, Message::Backlog(Box::new(counts)));
     assert_eq!(app.types()[0].job_type, "another");
     assert_eq!(app.selected_type().unwrap().job_type, name);
 }
@@ -141,7 +141,7 @@ fn unavailable_actions_are_refused_with_a_reason() {
     let mut standby = server();
     standby.role = pgwake::model::Role::Standby;
     let mut on_standby = connected(setup());
-    send(&mut on_standby, 1.0, Event::Link(Link::Up(Box::new(standby))));
+    send(&mut on_standby, 1.0, Message::Link(Link::Up(Box::new(standby))));
     let cases = [
         (connected(read_only), "--read-only"),
         (on_standby, "standby"),
@@ -207,10 +207,10 @@ fn with_a_handler_w_asks_starts_and_stops() {
     assert_eq!(keys(&mut app, "w"), []);
     assert_eq!(press(&mut app, Key::Enter), [Intent::StartWorker { queues: vec!["jobs".into()] }]);
     assert_eq!(app.live().worker, Embedded::Starting);
-    send(&mut app, 2.0, Event::Worker(WorkerEvent::Started { name: "me".into() }));
+    send(&mut app, 2.0, Message::Worker(WorkerEvent::Started { name: "me".into() }));
     assert_eq!(keys(&mut app, "w"), [Intent::Worker { on: false }]);
     assert_eq!(app.live().worker, Embedded::Stopping);
-    send(&mut app, 3.0, Event::Worker(WorkerEvent::Stopped { given_back: 2, trouble: None }));
+    send(&mut app, 3.0, Message::Worker(WorkerEvent::Stopped { given_back: 2, trouble: None }));
     assert_eq!(app.live().worker, Embedded::Off { trouble: None });
 }
 
@@ -228,7 +228,7 @@ fn w_starts_nothing_on_a_librarys_queue_or_on_a_chosen_queue_that_is_missing() {
     let mut app = connected(with.clone());
     let mut server = app.live().server.clone().unwrap();
     server.queues[0].library = Some("River".into());
-    send(&mut app, 1.0, Event::Link(pgwake::model::Link::Up(Box::new(server))));
+    send(&mut app, 1.0, Message::Link(pgwake::model::Link::Up(Box::new(server))));
     let text = refusal(&mut app);
     assert!(text.contains("Only River's own workers") && text.contains("such as outbox"), "{text}");
 
@@ -284,7 +284,7 @@ fn a_frozen_screen_does_not_change_when_samples_arrive() {
     let before = app.sample().unwrap().clone();
     let mut s = flowing(END + 9, 3.0, 3.0, 777);
     hold(&mut s, Vec::new(), &[]);
-    send(&mut app, END as f64 + 9.0, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64 + 9.0, Message::Sample(Box::new(s)));
     let later = now_at(END as f64 + 9.5);
     assert_eq!(app.sample().unwrap(), &before);
     assert_eq!(app.frozen_for(later).unwrap().as_secs(), 9);
@@ -324,7 +324,7 @@ fn retries_do_not_reset_the_time_the_listener_was_lost() {
 #[test]
 fn the_log_follows_the_newest_line_until_the_cursor_moves() {
     let mut app = busy();
-    let note = |text: &str| Event::Note(Note { warn: false, text: text.into() });
+    let note = |text: &str| Message::Note(Note { warn: false, text: text.into() });
     keys(&mut app, "7");
     send(&mut app, END as f64, note("one"));
     assert_eq!(app.table(List::Events).selection.row(), 0);
@@ -444,11 +444,11 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     let query = JobQuery::of_type("key of mail.send");
     assert_eq!(press(&mut app, Key::Enter), [Intent::Jobs { queue: "jobs".into(), query }]);
     assert!(app.jobs().is_empty());
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     assert_eq!(app.jobs().len(), 6);
     let ask = |payload| Intent::Job { queue: "jobs".into(), id: "4700".into(), payload };
     assert_eq!(press(&mut app, Key::Enter), [ask(false)]);
-    send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, false))));
+    send(&mut app, END as f64, Message::Job(Box::new(job_4700(END, false))));
     assert_eq!(keys(&mut app, "v"), [ask(true)]);
     press(&mut app, Key::Esc);
     let ids = Vec::from_iter(app.jobs().iter().map(|job| job.id.clone()));
@@ -459,11 +459,11 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     let mut shown = setup();
     shown.show_payloads = true;
     let mut app = connected(shown);
-    send(&mut app, 1.0, Event::Backlog(Box::new(some_backlog(1))));
-    send(&mut app, 1.0, Event::Sample(Box::new(quiet(1))));
+    send(&mut app, 1.0, Message::Backlog(Box::new(some_backlog(1))));
+    send(&mut app, 1.0, Message::Sample(Box::new(quiet(1))));
     keys(&mut app, "2j");
     press(&mut app, Key::Enter);
-    send(&mut app, 2.0, Event::Jobs(Box::new(jobs_of_mail(2))));
+    send(&mut app, 2.0, Message::Jobs(Box::new(jobs_of_mail(2))));
     assert_eq!(press(&mut app, Key::Enter), [ask(true)]);
 }
 
@@ -472,7 +472,7 @@ fn an_id_that_no_row_has_is_searched_even_if_errors_match_it() {
     let mut app = busy();
     keys(&mut app, "2j");
     press(&mut app, Key::Enter);
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     keys(&mut app, "/48");
     assert_eq!((press(&mut app, Key::Enter), app.jobs().len()), (vec![], 2), "ids match");
     press(&mut app, Key::Esc);
@@ -495,8 +495,8 @@ fn a_late_answer_for_a_closed_job_list_changes_nothing() {
     keys(&mut app, "2j");
     press(&mut app, Key::Enter);
     press(&mut app, Key::Esc);
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
-    send(&mut app, END as f64, Event::Job(Box::new(job_4700(END, true))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Job(Box::new(job_4700(END, true))));
     assert!(app.jobs_view().is_none() && app.dialog().is_none());
 }
 
@@ -505,9 +505,9 @@ fn an_open_job_list_reloads_with_each_slow_pass() {
     let mut app = busy();
     keys(&mut app, "2j");
     let ask = press(&mut app, Key::Enter);
-    let pass = Msg::Event(Box::new(Event::Backlog(Box::new(some_backlog(END)))));
+    let pass = Msg::Event(Box::new(Message::Backlog(Box::new(some_backlog(END)))));
     assert_eq!(update(&mut app, pass.clone(), end()), [], "the first answer is still to come");
-    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
+    send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     assert_eq!(update(&mut app, pass.clone(), end()), ask);
     press(&mut app, Key::Esc);
     assert_eq!(update(&mut app, pass, end()), []);
@@ -534,7 +534,7 @@ fn time_steps_back_from_sample_to_sample_and_forward_to_now() {
     assert!(!app.is_stale(end()), "the past is not old in itself");
     // New samples don't change the view of the past.
     let before = shown(&app);
-    send(&mut app, END as f64 + 1.0, Event::Sample(Box::new(quiet(END + 1))));
+    send(&mut app, END as f64 + 1.0, Message::Sample(Box::new(quiet(END + 1))));
     assert_eq!(shown(&app), before);
     keys(&mut app, "}");
     assert_eq!(shown(&app), one);
@@ -575,7 +575,7 @@ fn an_hour_of_samples_stays_within_its_bound() {
         let mut s = flowing(t, 400.0, 400.0, 1_204);
         let leases = (0..40).map(|i| lease(t, t * 40 + i, &format!("worker-{i}"), 1, 100)).collect();
         hold(&mut s, leases, &[]);
-        send(&mut app, t as f64, Event::Sample(Box::new(s)));
+        send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
     let history = app.past().history("jobs").unwrap();
     assert!(app.past().bytes() <= pgwake::tui::state::history::BOUND + 100_000);
@@ -589,7 +589,7 @@ fn expired_leases_are_one_line_of_the_log() {
     for (i, n) in [3, 12, 5].into_iter().enumerate() {
         let mut s = flowing(END + i as u64, 3.0, 3.0, 1);
         s.counts.expired = Reading::exact(n, s.taken_at);
-        send(&mut app, (END + i as u64) as f64, Event::Sample(Box::new(s)));
+        send(&mut app, (END + i as u64) as f64, Message::Sample(Box::new(s)));
     }
     assert_eq!(app.world().log.newest().len(), before + 1);
     assert_eq!(app.world().log.get(0).unwrap().text, "jobs: 3 expired leases");
@@ -616,7 +616,7 @@ fn a_silent_worker_without_leases_is_listed_last_and_later_dropped() {
     let workers =
         [worker_row("gone", END, 400), worker_row("quiet", END, 60), worker_row("steady", END, 2)];
     s.workers = Reading::exact(workers.into(), s.taken_at);
-    send(&mut app, END as f64, Event::Sample(Box::new(s)));
+    send(&mut app, END as f64, Message::Sample(Box::new(s)));
     keys(&mut app, "4");
     let names: Vec<&str> = app.workers().iter().map(|w| w.name.as_str()).collect();
     assert_eq!((names.last(), names.contains(&"gone")), (Some(&"quiet"), false), "{names:?}");
@@ -642,11 +642,11 @@ fn a_lesson_opens_its_screen_and_its_box_stays_until_it_is_closed() {
     assert_eq!(press(&mut app, Key::Char('2')), [Intent::Lesson(lesson)]);
     let expected = Expected { text: "one wake-up".into(), outcome: None };
     let mut guide = Guide { title: "folding".into(), expected: vec![expected], lesson, ..Guide::default() };
-    send(&mut app, 1.0, Event::Guide(guide.clone()));
+    send(&mut app, 1.0, Message::Guide(guide.clone()));
     assert_eq!(app.screen(), Screen::WakeUps);
     assert_eq!(press(&mut app, Key::Esc), [], "it still runs");
     (guide.expected[0].outcome, guide.until) = (Some((true, 0.4)), Some(now_at(3.0).wall));
-    send(&mut app, 3.0, Event::Guide(guide));
+    send(&mut app, 3.0, Message::Guide(guide));
     assert_eq!(press(&mut app, Key::Char('o')), [Intent::Lesson(lesson)], "again");
     assert_eq!(press(&mut app, Key::Esc), [Intent::Lesson(None)]);
     assert!(app.world().guide.is_none());
@@ -662,7 +662,7 @@ fn the_answer_to_a_search_doesnt_replace_what_was_opened_meanwhile() {
         let mut list = JobList { query: query.clone(), ..jobs_of_mail(END) };
         let jobs = list.jobs.value().unwrap().iter().filter(|job| job.id == "4700").cloned().collect();
         list.jobs = Reading::exact(jobs, list.taken_at);
-        Msg::Event(Box::new(Event::Jobs(Box::new(list))))
+        Msg::Event(Box::new(Message::Jobs(Box::new(list))))
     };
     let mut other = app.clone();
     assert!(matches!(&update(&mut other, answer(), end())[..], [Intent::Job { .. }]));

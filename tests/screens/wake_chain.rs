@@ -2,7 +2,7 @@
 
 use pgwake::config::keys::Key;
 use pgwake::diagnosis::Level;
-use pgwake::model::{Event, Lease, Pace, Reading, Trouble, Wake, WorkerSessions};
+use pgwake::model::{Lease, Message, Pace, Reading, Trouble, Wake, WorkerSessions};
 use pgwake::tui::state::{App, Msg, update};
 
 use super::fixtures::*;
@@ -75,9 +75,9 @@ fn play(always_wakes: bool, phases: &[(Phase, u64)]) -> App {
             s.leases = Reading::exact(runs, at);
             let is_unsent = matches!(phase, Phase::NoTrigger | Phase::Scheduled | Phase::QuickPoll);
             if phase != Phase::FewJobsAndNoTrigger && (!is_unsent || second % 10 == 9) {
-                send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
+                send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 1)));
             }
-            send(&mut app, t as f64, Event::Sample(Box::new(s)));
+            send(&mut app, t as f64, Message::Sample(Box::new(s)));
         }
     }
     app

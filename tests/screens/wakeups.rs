@@ -54,7 +54,7 @@ fn under_load() -> App {
     for (who, steps) in [(Who::Producer, producer), (Who::Worker("mail-worker-3".into()), worker)] {
         let timed = |(ms, step)| TimedStep { at: start + TimeDelta::milliseconds(ms), step };
         let moments = steps.into_iter().map(timed).collect();
-        send(&mut app, END as f64, Event::Moments(Moments { queue: "jobs".into(), who, moments }));
+        send(&mut app, END as f64, Message::Moments(Moments { queue: "jobs".into(), who, moments }));
     }
     press(&mut app, Key::Char('6'));
     app
@@ -81,9 +81,9 @@ fn heard_at(times_ms: &[u64]) -> App {
     let mut app = connected(setup());
     let mut sample = quiet(END - 6);
     sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
-    send(&mut app, END as f64 - 6.0, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64 - 6.0, Message::Sample(Box::new(sample)));
     for ms in times_ms {
-        send(&mut app, END as f64 - 6.0 + *ms as f64 / 1e3, Event::Wake(Wake::new("pgwake_work", 1)));
+        send(&mut app, END as f64 - 6.0 + *ms as f64 / 1e3, Message::Wake(Wake::new("pgwake_work", 1)));
     }
     press(&mut app, Key::Char('6'));
     app
@@ -124,7 +124,7 @@ fn each_listener_has_a_row_with_its_reconnects_which_are_one_event() {
             ..Departure::default()
         };
         sample.clients.departures = Vec::from_iter((at >= left_at).then_some(left));
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     press(&mut app, Key::Char('6'));
     let shown = rows(&app, (120, 36), end());

@@ -14,11 +14,11 @@ const SIZE: (u16, u16) = (120, 36);
 fn only_counts_that_are_stale_say_how_old_they_are() {
     for (seconds, is_stale) in [(2, false), (20, true)] {
         let mut app = connected(setup());
-        send(&mut app, (END - seconds) as f64, Event::Backlog(Box::new(some_backlog(END - seconds))));
+        send(&mut app, (END - seconds) as f64, Message::Backlog(Box::new(some_backlog(END - seconds))));
         send(
             &mut app,
             (END - seconds) as f64,
-            Event::Sample(Box::new(flowing(END - seconds, 3.0, 3.0, 26))),
+            Message::Sample(Box::new(flowing(END - seconds, 3.0, 3.0, 26))),
         );
         let shown = text(&app, (80, 24));
         assert_eq!(shown.contains(&format!(" · counted {seconds}s ago")), is_stale, "{shown}");

@@ -100,8 +100,8 @@ fn a_worker_that_leaves_is_an_event() {
     after.library_workers = read(Vec::new());
     after.clients.departures =
         vec![Departure { worker: "app on web-2".into(), at: ago(3), ..Departure::default() }];
-    send(&mut app, END as f64 - 1.0, Event::Sample(Box::new(before)));
-    send(&mut app, END as f64, Event::Sample(Box::new(after)));
+    send(&mut app, END as f64 - 1.0, Message::Sample(Box::new(before)));
+    send(&mut app, END as f64, Message::Sample(Box::new(after)));
     update(&mut app, Msg::Key(Key::Char('7')), end());
     assert_shows(&app, (80, 24), &["worker web-1 left", "a worker disconnected (app on web-2)"]);
     assert!(app.world().log.newest().all(|line| line.tone != pgwake::tui::state::events::Tone::Warn));
@@ -141,9 +141,9 @@ fn a_live_worker_that_neither_listens_nor_claims_is_deaf() {
             sample.clients.lacks_listener = true;
             sample.activity.sessions = read(sessions);
             if is_woken {
-                send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
+                send(&mut app, t as f64, Message::Wake(Wake::new("pgwake_work", 1)));
             }
-            send(&mut app, t as f64, Event::Sample(Box::new(sample)));
+            send(&mut app, t as f64, Message::Sample(Box::new(sample)));
         }
         let said = app.diagnosis(end());
         assert_eq!(
@@ -213,7 +213,7 @@ fn a_worker_that_misses_its_heartbeats_is_not_called_alive() {
     assert!(said.detail.contains("start the workers"), "{said:?}");
 
     let mut app = connected(setup());
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     update(&mut app, Msg::Key(Key::Char('4')), end());
     assert_shows(&app, (80, 24), &["0 alive · 1 missing", "silent 2m50s"]);
 }
@@ -229,7 +229,7 @@ fn no_worker_alive_cites_no_crash_that_the_jobs_have_outlived() {
     assert!(fresh.name == "no-worker" && !fresh.detail.contains("crashed"), "{fresh:?}");
 
     let mut app = connected(setup());
-    send(&mut app, END as f64 - 1.0, Event::Sample(Box::new(before)));
-    send(&mut app, END as f64, Event::Sample(Box::new(after)));
+    send(&mut app, END as f64 - 1.0, Message::Sample(Box::new(before)));
+    send(&mut app, END as f64, Message::Sample(Box::new(after)));
     assert_shows(&app, (120, 36), &["no worker alive", "last left"]);
 }

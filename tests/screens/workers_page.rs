@@ -12,7 +12,7 @@ const SIZE: (u16, u16) = (120, 36);
 fn show(app: &mut App, second: u64, leases: Vec<Lease>) {
     let mut sample = flowing(second, 3.0, 3.0, 0);
     hold(&mut sample, leases, &[]);
-    send(app, second as f64, Event::Sample(Box::new(sample)));
+    send(app, second as f64, Message::Sample(Box::new(sample)));
 }
 
 /// The lines of the three headings, and of the time axis.
@@ -59,7 +59,7 @@ fn a_session_that_only_listens_has_a_row_only_with_the_focus() {
     let mut sample = quiet(END);
     let listeners = sessions().into_iter().filter(|session| session.application == "pgwake/listen");
     sample.sessions = Reading::exact(listeners.collect(), sample.taken_at);
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     keys(&mut app, "3");
     assert_shows(&app, SIZE, &["1 listens · none blocks"]);
     assert!(!text(&app, SIZE).contains("pgwake/listen"));
@@ -123,7 +123,7 @@ fn a_worker_behind_a_table_lock_is_dead_only_when_its_limit_has_passed_again() {
             if second <= unlocked {
                 lock_table(&mut sample, second - locked);
             }
-            send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+            send(&mut app, second as f64, Message::Sample(Box::new(sample)));
         }
         let offers_release = rows(&app, SIZE)[2].contains("r release");
         keys(&mut app, "4");
@@ -142,7 +142,7 @@ fn a_worker_that_was_dead_before_the_lock_stays_dead() {
     let mut app = connected(setup());
     let mut sample = with_heartbeats(END, &[("w1", END - 200), ("w2", END - 101)]);
     lock_table(&mut sample, 100);
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     keys(&mut app, "4");
     assert!(line_with(&app, SIZE, "✖ w1 ").contains("silent 3m"), "{}", text(&app, SIZE));
     assert!(line_with(&app, SIZE, " w2 ").contains("waits for pid 22417"));
@@ -154,7 +154,7 @@ fn opened_late_on_a_locked_table_the_lock_is_a_band_from_its_start() {
     let mut sample = Sample::empty("jobs", quiet(END).taken_at);
     sample.counts.ready = Reading::unknown(Trouble::Locked);
     lock_table(&mut sample, 540);
-    update(&mut app, Msg::Event(Box::new(Event::Sample(Box::new(sample)))), now_at(END as f64));
+    update(&mut app, Msg::Event(Box::new(Message::Sample(Box::new(sample)))), now_at(END as f64));
     for figure in ["│ Queue", "│ Oldest ready", "│ Leases", "│ Claims"] {
         // Nine of the ten minutes that 63 columns show.
         let cells = line_with(&app, SIZE, figure).matches('░').count();
@@ -169,7 +169,7 @@ fn a_worker_that_has_left_stays_for_the_rest_of_the_incident() {
     send(
         &mut app,
         left as f64 - 1.0,
-        Event::Sample(Box::new(with_heartbeats(left - 1, &[("w1", left - 1)]))),
+        Message::Sample(Box::new(with_heartbeats(left - 1, &[("w1", left - 1)]))),
     );
     let last = left + 900;
     for second in (left..=last).step_by(2) {
@@ -177,7 +177,7 @@ fn a_worker_that_has_left_stays_for_the_rest_of_the_incident() {
         sample.counts.ready = Reading::exact(second - left + 1, sample.taken_at);
         sample.vitals.oldest_ready = Reading::exact(Some((second - left) as f64), sample.taken_at);
         sample.flow.done = Reading::exact(0.0, sample.taken_at);
-        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     update(&mut app, Msg::Key(Key::Char('4')), now_at(last as f64));
     let screen =

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use pgwake::demo::drill::{DrillHandler, RunningWorker, Worker, WorkerArgs};
-use pgwake::model::Event;
+use pgwake::model::Message;
 use pgwake::postgres::{Error, ListenConfig, ListenState, Listener, Purpose, Session};
 use pgwake::queue::{ClaimRequest, Failure, Giveback, Job, Mark, Queue, listen_in_transaction};
 use pgwake::worker::{Handler, Setup, Stop, Summary};
@@ -150,7 +150,7 @@ impl Life {
         if self.has(Flaw::ListensAfterScan) {
             self.drain().await.unwrap();
         }
-        let listener = Listener::start(config, Arc::new(|_: Event| ()));
+        let listener = Listener::start(config, Arc::new(|_: Message| ()));
         let stopped = async {
             let _ = stop.wait_for(|stop| *stop).await;
             // This flaw shows only once the late result is in the table.

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use pgwake::model::{ErrorDetails, Event, Listen, Phases, Wake};
+use pgwake::model::{ErrorDetails, Listen, Message, Phases, Wake};
 use pgwake::postgres::{ListenConfig, ListenState, Listener};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -14,7 +14,7 @@ use super::queue::conninfo;
 /// The listener's events so far, and a signal for each new one.
 #[derive(Default)]
 pub struct Told {
-    events: Mutex<Vec<Event>>,
+    events: Mutex<Vec<Message>>,
     bell: Notify,
 }
 
@@ -24,14 +24,17 @@ impl Told {
         let events = self.events.lock().unwrap();
         events
             .iter()
-            .filter_map(|e| if let Event::Listen(l) = e { Some(l.clone()) } else { None })
+            .filter_map(|e| if let Message::Listen(l) = e { Some(l.clone()) } else { None })
             .collect()
     }
 
     /// The wake-ups so far.
     pub fn wakes(&self) -> Vec<Wake> {
         let events = self.events.lock().unwrap();
-        events.iter().filter_map(|e| if let Event::Wake(w) = e { Some(w.clone()) } else { None }).collect()
+        events
+            .iter()
+            .filter_map(|e| if let Message::Wake(w) = e { Some(w.clone()) } else { None })
+            .collect()
     }
 
     /// The error of each session lost so far.
@@ -91,7 +94,7 @@ impl Listening {
         let sink = told.clone();
         let listener = Listener::start(
             config,
-            Arc::new(move |event: Event| {
+            Arc::new(move |event: Message| {
                 sink.events.lock().unwrap().push(event);
                 sink.bell.notify_one();
             }),

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use pgwake::model::{Event, Intent, JobDetail, JobList, JobQuery};
+use pgwake::model::{Intent, JobDetail, JobList, JobQuery, Message};
 use pgwake::postgres::Session;
 use pgwake::queue::Queue;
 use pgwake::queue::profile::Profile;
@@ -167,14 +167,14 @@ pub fn slow(text: &str, profile: Profile) -> SlowSampler {
 
 pub async fn jobs(slow: &mut SlowSampler, queue: &str) -> JobList {
     match slow.answer(&Intent::Jobs { queue: queue.into(), query: JobQuery::default() }).await {
-        Some(Event::Jobs(list)) => *list,
+        Some(Message::Jobs(list)) => *list,
         other => panic!("{other:?}"),
     }
 }
 
 pub async fn job(slow: &mut SlowSampler, queue: &str, id: &str) -> JobDetail {
     match slow.answer(&Intent::Job { queue: queue.into(), id: id.into(), payload: true }).await {
-        Some(Event::Job(detail)) => *detail,
+        Some(Message::Job(detail)) => *detail,
         other => panic!("{other:?}"),
     }
 }

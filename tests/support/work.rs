@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use pgwake::config;
 use pgwake::demo::Server;
-use pgwake::model::{Event, Sink, WorkerEvent};
+use pgwake::model::{Message, MessageSink, WorkerEvent};
 use pgwake::postgres::{Conninfo, ListenConfig, ListenState, Listener, Options};
 use pgwake::queue::Job;
 use pgwake::queue::profile::{Profile, builtin};
@@ -169,13 +169,13 @@ impl Bench {
 /// A running worker and the events it has sent.
 pub struct Running {
     pub stop: Stop,
-    pub events: Arc<Mutex<Vec<Event>>>,
+    pub events: Arc<Mutex<Vec<Message>>>,
     pub task: JoinHandle<Result<Summary, WorkerError>>,
 }
 
-fn sink_into(events: &Arc<Mutex<Vec<Event>>>) -> Arc<dyn Sink> {
+fn sink_into(events: &Arc<Mutex<Vec<Message>>>) -> Arc<dyn MessageSink> {
     let events = events.clone();
-    Arc::new(move |event: Event| events.lock().unwrap().push(event))
+    Arc::new(move |event: Message| events.lock().unwrap().push(event))
 }
 
 impl Running {
@@ -201,10 +201,11 @@ impl Running {
         setup: Setup,
         handler: H,
         listener: Option<Arc<Listener>>,
-        events: Arc<Mutex<Vec<Event>>>,
+        events: Arc<Mutex<Vec<Message>>>,
     ) -> Self {
         let (stop, ear) = Stop::new();
-        let task = tokio::spawn(worker::run(setup, handler, listener, sink_into(&events), ear));
+        let task =
+            tokio::spawn(worker::run_with_messages(setup, handler, listener, sink_into(&events), ear));
         Self { stop, events, task }
     }
 
@@ -212,7 +213,7 @@ impl Running {
         let events = self.events.lock().unwrap();
         events
             .iter()
-            .filter_map(|e| if let Event::Worker(w) = e { Some(w.clone()) } else { None })
+            .filter_map(|e| if let Message::Worker(w) = e { Some(w.clone()) } else { None })
             .collect()
     }
 

@@ -8,7 +8,7 @@ use crate::support::figures::{assert_no_busy_loop, is_benchmark, report, report_
 use crate::support::{DEADLINE, wait_until};
 use crate::work::{Bench, Do, Effects, Running, SHORT_LEASE, busy, gated, profile, settings};
 use pgwake::config;
-use pgwake::model::{ClaimOutcome, Event, Listen, ScanReason, Sink, WorkerEvent};
+use pgwake::model::{ClaimOutcome, Listen, Message, MessageSink, ScanReason, WorkerEvent};
 use pgwake::postgres::{Conninfo, Host, ListenConfig, Listener, Options};
 use pgwake::queue::Job;
 use pgwake::worker::{self, Handler, HandlerError, Practice, Setup, Stop, WorkerError};
@@ -114,18 +114,24 @@ async fn the_first_scan_waits_for_a_slow_listen() {
     let given = Options { conninfo: Some(given), ..Options::default() };
     let slow = Conninfo::resolve(&given, &|_| None).unwrap();
     let (stop, ear) = Stop::new();
-    let events: Arc<Mutex<Vec<Event>>> = Arc::default();
+    let events: Arc<Mutex<Vec<Message>>> = Arc::default();
     let told = events.clone();
-    let sink: Arc<dyn Sink> = Arc::new(move |event: Event| told.lock().unwrap().push(event));
+    let sink: Arc<dyn MessageSink> = Arc::new(move |event: Message| told.lock().unwrap().push(event));
     let config = ListenConfig::new(slow, vec!["pgwake_work".to_owned()]).unwrap();
     let listener = Arc::new(Listener::start(config, sink.clone()));
     let handler = Effects::default().handler();
     let began = Instant::now();
-    let worker = tokio::spawn(worker::run(bench.setup(settings()), handler, Some(listener), sink, ear));
-    let at = |which: fn(&Event) -> bool| events.lock().unwrap().iter().position(which);
-    let claim = |e: &Event| matches!(e, Event::Worker(WorkerEvent::Claim { .. }));
+    let worker = tokio::spawn(worker::run_with_messages(
+        bench.setup(settings()),
+        handler,
+        Some(listener),
+        sink,
+        ear,
+    ));
+    let at = |which: fn(&Message) -> bool| events.lock().unwrap().iter().position(which);
+    let claim = |e: &Message| matches!(e, Message::Worker(WorkerEvent::Claim { .. }));
     let scanned = wait_until("it scans", DEADLINE, async || at(claim)).await;
-    let listening = at(|e| matches!(e, Event::Listen(Listen::Up { .. })));
+    let listening = at(|e| matches!(e, Message::Listen(Listen::Up { .. })));
     // After 3 s, a worker scans without its listener.
     let has_waited = began.elapsed() >= Duration::from_secs(3);
     assert!(listening.is_some_and(|at| at < scanned) || has_waited, "{:?}", events.lock().unwrap());

@@ -7,7 +7,7 @@ use crate::support::figures::report;
 use crate::support::{DEADLINE, wait_until};
 use crate::work::{Bench, Effects, Running, settings};
 use pgwake::config;
-use pgwake::model::{Event, Moments, ScanReason, Sink, Step, Who, WorkerEvent};
+use pgwake::model::{Message, MessageSink, Moments, ScanReason, Step, Who, WorkerEvent};
 use pgwake::sampler;
 use tokio::sync::watch;
 
@@ -22,8 +22,8 @@ impl Watcher {
         let (on, is_on) = watch::channel(true);
         let seen: Arc<Mutex<Vec<Moments>>> = Arc::default();
         let told = seen.clone();
-        let sink: Arc<dyn Sink> = Arc::new(move |event: Event| match event {
-            Event::Moments(moments) => told.lock().unwrap().push(moments),
+        let sink: Arc<dyn MessageSink> = Arc::new(move |event: Message| match event {
+            Message::Moments(moments) => told.lock().unwrap().push(moments),
             other => panic!("{other:?}"),
         });
         tokio::spawn(sampler::watch(bench.conninfo.clone(), sink, is_on));

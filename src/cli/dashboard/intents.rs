@@ -19,7 +19,7 @@ use crate::cli::worker_status::WorkerStatus;
 use crate::config::WorkerSettings;
 use crate::demo::Demo;
 use crate::model::{
-    ActionEvent, DrainEvent, Ended, Event, FailedRuns, Intent, LeftOut, Operation, Preview, Sink,
+    ActionEvent, DrainEvent, Ended, FailedRuns, Intent, LeftOut, Message, MessageSink, Operation, Preview,
     TableEvent, TableIntent, UnrecordedFailure, WorkReview, WorkerEvent,
 };
 use crate::operations::{Operator, Stopper, failed_preview};
@@ -54,7 +54,7 @@ pub(super) struct EmbeddedWorker {
     /// Whether a person has typed its command, and so may change it.
     is_typed: AtomicBool,
     listener: Arc<Listener>,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     running: Mutex<Option<RunningWorker>>,
     /// The queues that it was last started on.
     queues: Mutex<Vec<String>>,
@@ -230,7 +230,7 @@ pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
 }
 
 impl EmbeddedWorker {
-    pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
+    pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn MessageSink>) -> Self {
         let (setup, is_typed, running, queues, skipped, streaks, left_out, jobs_at_once) =
             Default::default();
         Self {
@@ -260,7 +260,7 @@ impl EmbeddedWorker {
             Some(Ok((handler, settings, found))) => {
                 self.set_handler(handler, settings);
                 self.is_typed.store(true, Ordering::Relaxed);
-                self.sink.emit(Event::Handler(found));
+                self.sink.emit(Message::Handler(found));
             }
             Some(Err(failure)) => refuse(self.sink.as_ref(), "start the worker", &failure.line),
             None => refuse(
@@ -292,7 +292,7 @@ impl EmbeddedWorker {
         match source.map(HandlerSource::read) {
             Some(Ok(Some((handler, settings, found)))) => {
                 self.set_handler(handler, settings);
-                self.sink.emit(Event::Handler(found));
+                self.sink.emit(Message::Handler(found));
             }
             Some(Err(failure)) => refuse(self.sink.as_ref(), "start the worker", &failure.line),
             Some(Ok(None)) | None => {}
@@ -345,7 +345,7 @@ impl EmbeddedWorker {
         self.tallies.clear();
         self.find_handler();
         let reviews = self.reviews(&queues, proposal).await;
-        self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Reviewed { queues, reviews })));
+        self.sink.emit(Message::Table(TableEvent::Drain(DrainEvent::Reviewed { queues, reviews })));
     }
 
     async fn reviews(&self, queues: &[String], proposal: Option<&str>) -> Result<Vec<WorkReview>, String> {
@@ -439,7 +439,7 @@ impl EmbeddedWorker {
             status.set_stopped();
             if let Ok(Err(error)) = ended.map(|ended| ended.and_then(Ending::into_result)) {
                 let trouble = Some(error.to_string());
-                sink.emit(Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));
+                sink.emit(Message::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));
             }
         });
         *running = Some(RunningWorker { stop, task, is_trial });
@@ -479,7 +479,7 @@ async fn operate(
             operator.set_profiles(worker.parts.profiles.borrow().clone());
             let preview =
                 operator.preview(operation).await.unwrap_or_else(|e| failed_preview(operation, &e));
-            sink.emit(Event::Action(ActionEvent::Preview(Box::new(preview))));
+            sink.emit(Message::Action(ActionEvent::Preview(Box::new(preview))));
         }
         Intent::Run(preview) => {
             last_action.begin(preview);
@@ -494,7 +494,7 @@ async fn operate(
                 ..Ended::default()
             });
             last_action.end(&ended);
-            sink.emit(Event::Action(ActionEvent::Ended(ended)));
+            sink.emit(Message::Action(ActionEvent::Ended(ended)));
             let _ = recounts.try_send(recount_after(preview));
         }
         _ => {}
@@ -540,7 +540,7 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
         Intent::Fault(fault) => {
             let Some(demo) = demo else { return };
             match demo.inject(*fault).await {
-                Ok(text) => sink.emit(Event::Action(ActionEvent::FaultDone { text })),
+                Ok(text) => sink.emit(Message::Action(ActionEvent::FaultDone { text })),
                 Err(e) => refuse(sink, "inject a fault", &e.to_string()),
             }
         }
@@ -549,6 +549,6 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
     }
 }
 
-fn refuse(sink: &dyn Sink, what: &str, why: &str) {
-    sink.emit(Event::Action(ActionEvent::Refused { what: what.to_owned(), why: why.to_owned() }));
+fn refuse(sink: &dyn MessageSink, what: &str, why: &str) {
+    sink.emit(Message::Action(ActionEvent::Refused { what: what.to_owned(), why: why.to_owned() }));
 }

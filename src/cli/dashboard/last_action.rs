@@ -6,7 +6,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use crate::cli::print_err;
-use crate::model::{ActionEvent, Ended, Event, Preview, Sink};
+use crate::model::{ActionEvent, Ended, Message, MessageSink, Preview};
 use crate::text::{count, counted};
 
 /// Longer than pgwake waits for a batch.
@@ -26,7 +26,7 @@ struct State {
     results: Vec<String>,
     is_closed: bool,
     /// The screen that followed the dashboard.
-    next_screen: Option<Arc<dyn Sink>>,
+    next_screen: Option<Arc<dyn MessageSink>>,
 }
 
 struct Running {
@@ -63,8 +63,8 @@ impl LastAction {
         });
     }
 
-    pub(in crate::cli) fn note(&self, event: &Event) {
-        let Event::Action(event) = event else { return };
+    pub(in crate::cli) fn note(&self, event: &Message) {
+        let Message::Action(event) = event else { return };
         let mut state = self.state.lock();
         let retries = state.running.iter().filter(|running| running.is_careful).count();
         for running in &mut state.running {
@@ -91,13 +91,13 @@ impl LastAction {
             state.results.push(format!("{queue}: {}", ended.text_with_commands()));
         }
         if let Some(screen) = &state.next_screen {
-            screen.emit(Event::Action(ActionEvent::Ended(ended.clone())));
+            screen.emit(Message::Action(ActionEvent::Ended(ended.clone())));
         }
         self.ended.notify_all();
     }
 
     /// Notes that the dashboard has closed. `next_screen` gets a result that is still to come.
-    pub(in crate::cli) fn close(&self, next_screen: Option<Arc<dyn Sink>>) {
+    pub(in crate::cli) fn close(&self, next_screen: Option<Arc<dyn MessageSink>>) {
         let mut state = self.state.lock();
         state.is_closed = true;
         if !state.running.is_empty() {

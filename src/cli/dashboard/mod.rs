@@ -25,7 +25,7 @@ use super::worker_status::WorkerStatus;
 use super::{Connect, Failure, Options, Outcome, runtime};
 use crate::config;
 use crate::diagnosis::FleetView;
-use crate::model::Sink;
+use crate::model::MessageSink;
 use crate::operations::operator_name;
 use crate::sampler::{self, EventBuffer};
 use crate::tui::state::{self, App};
@@ -172,7 +172,7 @@ pub(super) fn run_dashboard(
 /// The table of the fleet that a dashboard was opened from.
 pub(super) struct FleetTable<'a> {
     pub views: watch::Receiver<FleetView>,
-    pub events: Arc<dyn Sink>,
+    pub events: Arc<dyn MessageSink>,
     /// The actions of dashboards that went back to the table. They're reported when it closes.
     pub actions: &'a mut Vec<Arc<LastAction>>,
 }

@@ -21,7 +21,7 @@ use crate::cli::worker_status::WorkerStatus;
 use crate::cli::{Failure, Options, first_contact, runtime};
 use crate::config;
 use crate::demo::Demo;
-use crate::model::{Audited, Event, Intent, Sink};
+use crate::model::{Audited, Intent, Message, MessageSink};
 use crate::operations::{LocalAudit, Operator, audit_path};
 use crate::postgres::end_on_tick;
 use crate::queue::Draft;
@@ -76,7 +76,7 @@ impl Opened {
         waits: Waits,
         events: Arc<EventBuffer>,
     ) -> Result<Self, Failure> {
-        let (runtime, sink): (_, Arc<dyn Sink>) = (runtime()?, events.clone());
+        let (runtime, sink): (_, Arc<dyn MessageSink>) = (runtime()?, events.clone());
         let connected = runtime.block_on(Box::pin(connect(&network, waits, sink)));
         let runtime = Detached(Some(runtime));
         Ok(Self { events, network, connected: connected?, runtime })
@@ -96,7 +96,11 @@ pub(in crate::cli) fn thread(name: &str) -> std::thread::Builder {
     std::thread::Builder::new().name(name.to_owned()).stack_size(8 << 20)
 }
 
-async fn connect(network: &Network, waits: Waits, sink: Arc<dyn Sink>) -> Result<Connected, Failure> {
+async fn connect(
+    network: &Network,
+    waits: Waits,
+    sink: Arc<dyn MessageSink>,
+) -> Result<Connected, Failure> {
     let start = Start { waits, guesses: network.options.is_some() };
     let connect = network.options.as_ref().map(|options| options.connect.clone()).unwrap_or_default();
     let Started { sampler, profiles, recognized } =
@@ -114,7 +118,12 @@ pub(in crate::cli) struct ScreenEnds {
 }
 
 /// Runs all database I/O until the screen closes.
-async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>, screen: ScreenEnds) {
+async fn run_network(
+    network: Network,
+    connected: Connected,
+    sink: Arc<dyn MessageSink>,
+    screen: ScreenEnds,
+) {
     let ScreenEnds { intents, leave, pauses, worker: status, last_action } = screen;
     let Connected { mut watcher, profiles, recognized } = connected;
     let attention = watcher.follow_screen();
@@ -128,7 +137,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     };
     let noted = last_action.clone();
     let shown = sink.clone();
-    let progress = move |event: Event| {
+    let progress = move |event: Message| {
         noted.note(&event);
         shown.emit(event);
     };
@@ -202,7 +211,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
 }
 
 /// Reports what commands on this machine did, where the database has no record of it, and has those jobs counted anew.
-async fn follow_local_audit(server: String, sink: Arc<dyn Sink>, reads: mpsc::Sender<Intent>) {
+async fn follow_local_audit(server: String, sink: Arc<dyn MessageSink>, reads: mpsc::Sender<Intent>) {
     const EVERY: Duration = Duration::from_secs(2);
     let mut audit = LocalAudit::new(server);
     let began = Utc::now();
@@ -214,7 +223,7 @@ async fn follow_local_audit(server: String, sink: Arc<dyn Sink>, reads: mpsc::Se
             }
         }
         if !entries.is_empty() {
-            sink.emit(Event::Audited(entries));
+            sink.emit(Message::Audited(entries));
         }
         tokio::time::sleep_until(end_on_tick(Instant::now(), EVERY).into()).await;
     }

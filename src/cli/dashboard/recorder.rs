@@ -13,7 +13,7 @@ use std::thread::JoinHandle;
 use crate::cli::Failure;
 use crate::cli::screen::source::Recorder;
 use crate::config::create_file;
-use crate::model::{Event, Note, Sink, Stamped};
+use crate::model::{Message, MessageSink, Note, Stamped};
 use crate::recording::Writer;
 use crate::text::counted;
 use crate::tui::state::Setup;
@@ -25,13 +25,13 @@ const BUFFER: usize = 1024;
 struct RecorderThread {
     events: Option<SyncSender<Stamped>>,
     thread: Option<JoinHandle<()>>,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     /// Events dropped since the last successful send, because the buffer was full.
     lost: u64,
 }
 
 impl RecorderThread {
-    fn start(file: File, name: String, setup: &Setup, sink: Arc<dyn Sink>) -> io::Result<Self> {
+    fn start(file: File, name: String, setup: &Setup, sink: Arc<dyn MessageSink>) -> io::Result<Self> {
         let setup = setup.clone();
         let (events, received) = sync_channel(BUFFER);
         let warnings = sink.clone();
@@ -64,7 +64,7 @@ impl RecorderThread {
 pub(in crate::cli) fn start_recording(
     path: &Path,
     setup: &Setup,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
 ) -> Result<Recorder, Failure> {
     let failed = |why: String| Failure::failed(format!("--record {}: {why}", path.display()));
     let file = create_file(path, 0o600, false).map_err(|e| match e.kind() {
@@ -92,8 +92,8 @@ fn write(file: File, setup: &Setup, events: &Receiver<Stamped>) -> io::Result<()
     events.iter().try_for_each(|event| writer.write(&event))
 }
 
-fn warn(sink: &dyn Sink, text: String) {
-    sink.emit(Event::Note(Note { warn: true, text }));
+fn warn(sink: &dyn MessageSink, text: String) {
+    sink.emit(Message::Note(Note { warn: true, text }));
 }
 
 #[cfg(test)]
@@ -102,7 +102,7 @@ mod tests {
     use crate::recording;
 
     fn event(text: &str) -> Stamped {
-        let note = Event::Note(Note { warn: false, text: text.to_owned() });
+        let note = Message::Note(Note { warn: false, text: text.to_owned() });
         Stamped { mono_ms: 0, wall: chrono::DateTime::UNIX_EPOCH, event: note }
     }
 
@@ -110,7 +110,7 @@ mod tests {
     fn a_recording_is_complete_when_the_recorder_is_dropped() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.jsonl");
-        let sink: Arc<dyn Sink> = Arc::new(|_: Event| {});
+        let sink: Arc<dyn MessageSink> = Arc::new(|_: Message| {});
         let mut record = start_recording(&path, &Setup::new("here"), sink).unwrap();
         for i in 0..100 {
             record(event(&i.to_string()));
@@ -124,14 +124,14 @@ mod tests {
     #[cfg(target_os = "linux")]
     fn a_full_disk_ends_the_recording_with_a_warning() {
         let (events, received) = std::sync::mpsc::channel();
-        let sink: Arc<dyn Sink> = Arc::new(move |event: Event| {
+        let sink: Arc<dyn MessageSink> = Arc::new(move |event: Message| {
             let _ = events.send(event);
         });
         let full = File::options().write(true).open("/dev/full").unwrap();
         let mut recorder =
             RecorderThread::start(full, "/dev/full".to_owned(), &Setup::default(), sink).unwrap();
         recorder.record(event("x"));
-        let Event::Note(note) = received.recv().unwrap() else { panic!() };
+        let Message::Note(note) = received.recv().unwrap() else { panic!() };
         assert!(note.warn && note.text.contains("/dev/full"), "{}", note.text);
     }
 }

@@ -11,7 +11,7 @@ use tempfile::NamedTempFile;
 use tokio::sync::{mpsc, watch};
 
 use crate::cli::{Failure, first_contact, load_profile};
-use crate::model::{Event, Offer, Sink, TableEvent, TableIntent, TableReading, WriteNeed};
+use crate::model::{Message, MessageSink, Offer, TableEvent, TableIntent, TableReading, WriteNeed};
 use crate::postgres::{Conninfo, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Draft, Queue};
@@ -34,7 +34,7 @@ pub(super) struct TableGuide {
     by_table: Vec<String>,
     /// The writes for which the open dialog asks.
     need: Option<WriteNeed>,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
 }
 
 impl TableGuide {
@@ -44,7 +44,7 @@ impl TableGuide {
         probe_timeout: Duration,
         profiles: watch::Sender<Vec<Profile>>,
         folder: Option<PathBuf>,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
     ) -> Self {
         let by_table =
             profiles.borrow().iter().filter(|p| p.is_guessed()).map(|p| p.name.clone()).collect();
@@ -87,7 +87,7 @@ impl TableGuide {
         while let Some(intent) = intents.recv().await {
             let event = Box::pin(self.carry_out(intent)).await;
             let event = event.unwrap_or_else(|failure| TableEvent::Failed { why: clean(&failure.line) });
-            self.sink.emit(Event::Table(event));
+            self.sink.emit(Message::Table(event));
         }
     }
 
@@ -110,7 +110,7 @@ impl TableGuide {
     }
 
     fn emit_offers(&self) {
-        self.sink.emit(Event::Table(self.offers()));
+        self.sink.emit(Message::Table(self.offers()));
     }
 
     async fn carry_out(&mut self, intent: TableIntent) -> Result<TableEvent, Failure> {

@@ -22,7 +22,7 @@ use crate::cli::screen::source::{Live, Source};
 use crate::cli::signals::QuitSignals;
 use crate::cli::{Connect, Failure, Outcome, run_to_end};
 use crate::diagnosis::FleetView;
-use crate::model::{ActionEvent, Event, Intent, Sink};
+use crate::model::{ActionEvent, Intent, Message, MessageSink};
 use crate::operations::operator_name;
 use crate::sampler::{EventBuffer, FleetSetup};
 use crate::tui::state::{App, FleetPart, Setup};
@@ -129,7 +129,7 @@ fn show_screens(
 }
 
 fn refuse(events: &EventBuffer, target: &str, why: String) {
-    events.emit(Event::Action(ActionEvent::Refused { what: format!("open {target}"), why }));
+    events.emit(Message::Action(ActionEvent::Refused { what: format!("open {target}"), why }));
 }
 
 /// Opens the rows that the screen asks for, until one of them needs the terminal.

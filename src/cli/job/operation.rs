@@ -15,7 +15,7 @@ use crate::cli::signals::QuitSignals;
 use crate::cli::{
     Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err, print_warnings,
 };
-use crate::model::{ActionEvent, Ended, Event, JobAction, Operation, Preview, Sink, Which};
+use crate::model::{ActionEvent, Ended, JobAction, Message, MessageSink, Operation, Preview, Which};
 use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
@@ -181,16 +181,16 @@ struct Output {
     trouble: OnceLock<String>,
 }
 
-impl Sink for Output {
-    fn emit(&self, event: Event) {
+impl MessageSink for Output {
+    fn emit(&self, event: Message) {
         match event {
-            Event::Note(note) => {
+            Message::Note(note) => {
                 self.progress.end();
                 print_err(format_args!("pgwake: {}", note.text));
             }
-            Event::Action(ActionEvent::Progress(jobs)) => self.progress.show(jobs),
-            Event::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
-            Event::Action(ActionEvent::JobChanged(job)) => {
+            Message::Action(ActionEvent::Progress(jobs)) => self.progress.show(jobs),
+            Message::Action(ActionEvent::Step(text)) => print_err(format_args!("{text}")),
+            Message::Action(ActionEvent::JobChanged(job)) => {
                 if let Err(e) = print(&format!("{}: {}\n", self.first_queue, job.text)) {
                     self.trouble.get_or_init(|| e.line);
                 }

@@ -17,7 +17,7 @@ use crate::cli::signals::{Request, Signals};
 use crate::cli::worker_status::WorkerStatus;
 use crate::config::{Keymap, Settings};
 use crate::diagnosis::FleetView;
-use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
+use crate::model::{ActionEvent, Intent, LinkState, Message, Now};
 use crate::sampler::EventBuffer;
 use crate::tui::state::{self, App, Msg};
 use crate::tui::terminal::{self, Colours, Guard, Input, Pace, TerminalError};
@@ -150,7 +150,7 @@ pub(in crate::cli) async fn show_app(
     };
     for text in &options.notes {
         event_loop
-            .add_event(Event::Note(crate::model::Note { warn: true, text: crate::text::clean(text) }));
+            .add_event(Message::Note(crate::model::Note { warn: true, text: crate::text::clean(text) }));
     }
     if !event_loop.wait_for_connection(&mut signals).await? {
         return Ok(());
@@ -404,7 +404,7 @@ impl EventLoop<'_> {
     }
 
     /// Adds `event` and the events queued behind it, so that they are drawn in one frame.
-    fn add_events(&mut self, event: Option<Event>) {
+    fn add_events(&mut self, event: Option<Message>) {
         match event {
             Some(event) => self.add_event(event),
             None => self.update(Msg::Tick),
@@ -418,7 +418,7 @@ impl EventLoop<'_> {
         }
     }
 
-    fn add_event(&mut self, event: Event) {
+    fn add_event(&mut self, event: Message) {
         let now = self.now();
         self.source.record(&event, now);
         self.update_at(Msg::Event(Box::new(event)), now);
@@ -426,7 +426,7 @@ impl EventLoop<'_> {
 
     fn add_refusal(&mut self, what: &str, why: &str) {
         let refused = ActionEvent::Refused { what: what.to_owned(), why: why.to_owned() };
-        self.add_event(Event::Action(refused));
+        self.add_event(Message::Action(refused));
     }
 
     fn update(&mut self, msg: Msg) {

@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use chrono::Local;
 
 use crate::config::{create_file, open_private_log, state_file};
-use crate::model::{ActionEvent, Ended, Event, Note, Sink};
+use crate::model::{ActionEvent, Ended, Message, MessageSink, Note};
 use crate::recording::Writer;
 use crate::text::{age, clean};
 use crate::tui::state::{Memory, Setup};
@@ -20,10 +20,15 @@ pub(super) struct Saving(Vec<JoinHandle<()>>);
 
 impl Saving {
     /// The outcome goes to `sink`.
-    pub(super) fn start(&mut self, setup: Setup, memory: Memory, sink: Arc<dyn Sink>) -> io::Result<()> {
+    pub(super) fn start(
+        &mut self,
+        setup: Setup,
+        memory: Memory,
+        sink: Arc<dyn MessageSink>,
+    ) -> io::Result<()> {
         self.0.retain(|thread| !thread.is_finished());
         let save = move || {
-            sink.emit(Event::Action(match save_recording(&setup, &memory) {
+            sink.emit(Message::Action(match save_recording(&setup, &memory) {
                 Ok(text) => ActionEvent::Ended(Ended {
                     queue: String::new(),
                     target: String::new(),
@@ -81,12 +86,12 @@ fn open_in_state_folder(name: &str) -> io::Result<(PathBuf, File)> {
 }
 
 /// Keeps the newest report in a file, because not every terminal lets a program use the clipboard.
-pub(super) fn save_report(report: &str) -> Event {
+pub(super) fn save_report(report: &str) -> Message {
     let saved = open_in_state_folder("report.md").and_then(|(path, mut file)| {
         file.set_len(0)?;
         file.write_all(report.as_bytes()).map(|()| path)
     });
-    Event::Note(match saved {
+    Message::Note(match saved {
         Ok(path) => Note { warn: false, text: format!("the report is also in {}", shown(&path)) },
         Err(e) => Note { warn: true, text: format!("can't save the report: {}", clean(&e.to_string())) },
     })

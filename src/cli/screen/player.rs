@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::screenshot;
 use crate::cli::Failure;
 use crate::config::keys::Key;
-use crate::model::{Event, Intent, Note, Now, Play};
+use crate::model::{Intent, Message, Note, Now, Play};
 use crate::recording::Recording;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{App, Msg, Playing, Setup, WorkerSetup, update};
@@ -45,7 +45,7 @@ impl Player {
         let last = recording.events.last().map(|e| (e.mono_ms, e.wall));
         if let (Some(broken), Some((mono_ms, wall))) = (recording.broken.take(), last) {
             let text = format!("the recording ends here, because the file is damaged: {broken}");
-            let event = Event::Note(Note { warn: true, text });
+            let event = Message::Note(Note { warn: true, text });
             recording.events.push(crate::model::Stamped { mono_ms, wall, event });
         }
         let playback = screenshot::playback(recording, |setup| Setup {
@@ -196,7 +196,7 @@ mod tests {
             // Beyond 900 s there's a gap of an hour.
             mono_ms: 5_000 + i * 1_000 + if i >= 900 { 3_600_000 } else { 0 },
             wall: wall + chrono::TimeDelta::seconds(i as i64),
-            event: Event::Sample(Box::new(Sample::empty("jobs", wall))),
+            event: Message::Sample(Box::new(Sample::empty("jobs", wall))),
         });
         let recording = Recording { events: events.collect(), ..Recording::default() };
         let mut player = Player::new(recording, &[], Instant::now()).unwrap();

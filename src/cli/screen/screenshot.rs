@@ -10,7 +10,7 @@ use clap::Args;
 use crate::cli::{Failure, Outcome, print, print_err};
 use crate::config::create_file;
 use crate::config::keys::Key;
-use crate::model::{Event, Intent, JobList};
+use crate::model::{Intent, JobList, Message};
 use crate::recording::{self, Recording};
 use crate::text::parse_time;
 use crate::tui::state::playback::Playback;
@@ -105,7 +105,7 @@ impl Picture {
             for intent in update(&mut app, Msg::Key(key), now) {
                 let Intent::Jobs { queue, query } = intent else { continue };
                 if let Some(list) = lists.iter().rfind(|list| list.queue == queue && list.query == query) {
-                    update(&mut app, Msg::Event(Box::new(Event::Jobs(Box::new(list.clone())))), now);
+                    update(&mut app, Msg::Event(Box::new(Message::Jobs(Box::new(list.clone())))), now);
                 }
             }
         }
@@ -118,7 +118,7 @@ impl Picture {
 fn job_lists(recording: &Recording) -> Vec<JobList> {
     let mut lists = Vec::new();
     for stamped in &recording.events {
-        if let Event::Jobs(list) = &stamped.event {
+        if let Message::Jobs(list) = &stamped.event {
             lists.push(list.as_ref().clone());
         }
     }

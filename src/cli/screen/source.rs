@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 
 use super::player::Player;
-use crate::model::{Event, Intent, Note, Now, Stamped};
+use crate::model::{Intent, Message, Note, Now, Stamped};
 use crate::sampler::EventBuffer;
 use crate::text::counted;
 use crate::tui::state::{self, App};
@@ -70,7 +70,7 @@ impl Source {
 
     /// Waits for the next event. A live source returns it. A replay returns `None` once a recorded event is due, and
     /// the caller applies that event by calling [`Source::advance_to_now`]. Cancel-safe.
-    pub(in crate::cli) async fn next(&self) -> Option<Event> {
+    pub(in crate::cli) async fn next(&self) -> Option<Message> {
         match self {
             Self::Live(live) => Some(live.events.next().await),
             Self::Replay(player) => {
@@ -80,14 +80,14 @@ impl Source {
         }
     }
 
-    pub(in crate::cli) fn try_next(&self) -> Option<Event> {
+    pub(in crate::cli) fn try_next(&self) -> Option<Message> {
         match self {
             Self::Live(live) => live.events.try_next(),
             Self::Replay(_) => None,
         }
     }
 
-    pub(in crate::cli) fn record(&mut self, event: &Event, now: Now) {
+    pub(in crate::cli) fn record(&mut self, event: &Message, now: Now) {
         let Self::Live(live) = self else { return };
         if let Some(record) = &mut live.recorder {
             let mono_ms = u64::try_from(now.mono.as_millis()).unwrap_or(u64::MAX);
@@ -112,11 +112,11 @@ impl Source {
     }
 
     /// A warning if the buffer dropped events since the last call.
-    pub(in crate::cli) fn dropped_events(&mut self) -> Option<Event> {
+    pub(in crate::cli) fn dropped_events(&mut self) -> Option<Message> {
         let Self::Live(live) = self else { return None };
         let more = live.events.dropped().checked_sub(live.dropped).filter(|n| *n > 0)?;
         live.dropped += more;
         let text = format!("the terminal was too slow: {} dropped", counted(more, "event"));
-        Some(Event::Note(Note { warn: true, text }))
+        Some(Message::Note(Note { warn: true, text }))
     }
 }

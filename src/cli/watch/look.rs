@@ -8,7 +8,7 @@ use super::start::{Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::{Connect, Failure, Options, first_contact};
 use crate::diagnosis::{Level, QueueWatch, Watch};
-use crate::model::{Event, ListenState, Sample, Sink};
+use crate::model::{ListenState, Message, MessageSink, Sample};
 use crate::queue;
 use crate::sampler::{Depth, Progress, Runner, Sampler, Setup};
 
@@ -120,7 +120,7 @@ impl Look {
     pub(super) async fn read_pasts(&self, least: Level) {
         for name in self.queues_from(least).iter().take(MAX_PASTS) {
             if let Some(hour) = self.runner.sampler.read_last_hour(name).await {
-                self.state.emit(Event::LastHour(Box::new(hour)));
+                self.state.emit(Message::LastHour(Box::new(hour)));
             }
         }
     }

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use crate::cli::print_err;
 use crate::config::Settings;
 use crate::diagnosis::Watch;
-use crate::model::{ErrorDetails, Event, Link, Sample, Sink};
+use crate::model::{ErrorDetails, Link, Message, MessageSink, Sample};
 
 pub(in crate::cli) struct State {
     watch: Mutex<Watch>,
@@ -58,33 +58,33 @@ impl State {
     }
 }
 
-impl Sink for State {
-    fn emit(&self, event: Event) {
+impl MessageSink for State {
+    fn emit(&self, event: Message) {
         match &event {
-            Event::Note(note) if self.logs => {
+            Message::Note(note) if self.logs => {
                 print_err(format_args!(
                     "pgwake: {}{}",
                     if note.warn { "warning: " } else { "" },
                     note.text
                 ));
             }
-            Event::Link(Link::Down(loss)) if self.logs => {
+            Message::Link(Link::Down(loss)) if self.logs => {
                 print_err(format_args!("pgwake: lost the connection: {loss}; trying again"));
                 *self.logged_loss.lock() = Some(loss.clone());
             }
-            Event::Link(Link::Retry { loss, .. }) if self.logs => {
+            Message::Link(Link::Retry { loss, .. }) if self.logs => {
                 let logged = self.logged_loss.lock().replace(loss.clone());
                 if logged.as_ref() != Some(loss) {
                     print_err(format_args!("pgwake: can't connect: {loss}; trying again"));
                 }
             }
-            Event::Link(Link::Up(_)) => {
+            Message::Link(Link::Up(_)) => {
                 let logged = self.logged_loss.lock().take();
                 if logged.is_some() {
                     print_err("pgwake: connected again");
                 }
             }
-            Event::Sample(sample) => {
+            Message::Sample(sample) => {
                 if self.logs {
                     self.log_name_doubt(sample);
                 }

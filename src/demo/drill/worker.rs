@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::model::Event;
+use crate::model::Message;
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::{self, Job};
 use crate::worker::{self, Handler, HandlerError, Stop, Summary, WorkerError};
@@ -57,9 +57,9 @@ pub struct PgwakeWorker;
 impl Worker for PgwakeWorker {
     fn start(&self, args: WorkerArgs) -> RunningWorker {
         let (stop, stopped) = Stop::new();
-        let sink = Arc::new(|_: Event| ());
+        let sink = Arc::new(|_: Message| ());
         let mut task = JoinSet::new();
-        task.spawn(worker::run(args.setup, args.handler, None, sink, stopped));
+        task.spawn(worker::run_with_messages(args.setup, args.handler, None, sink, stopped));
         RunningWorker { stop, task }
     }
 

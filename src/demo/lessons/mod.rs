@@ -10,7 +10,7 @@ use chrono::Utc;
 
 use super::workers::Workers;
 use super::{Demo, DemoError};
-use crate::model::{Event, Expected, Guide, Lesson, LessonScript, Moments};
+use crate::model::{Expected, Guide, Lesson, LessonScript, Message, Moments};
 use crate::postgres::Purpose;
 use crate::queue::{self, lesson_sql as sql};
 use stage::Stage;
@@ -79,12 +79,12 @@ impl Demo {
             },
             ..Guide::default()
         };
-        self.emit(Event::Guide(guide.clone()));
+        self.emit(Message::Guide(guide.clone()));
         let outcome = self.run_lesson(guide.clone(), lesson).await;
         if let Err(error) = &outcome {
             guide.expected.clear();
             guide.advice = format!("The lesson failed: {error}");
-            self.emit(Event::Guide(guide));
+            self.emit(Message::Guide(guide));
         }
         outcome
     }
@@ -114,7 +114,7 @@ impl Demo {
             Lesson::PooledConnection => pool::pooled_connection(&mut stage).await?,
         }
         stage.guide.until = Some(Utc::now());
-        self.emit(Event::Guide(stage.guide.clone()));
+        self.emit(Message::Guide(stage.guide.clone()));
         Ok((stage.guide, stage.steps))
     }
 
@@ -132,7 +132,7 @@ impl Demo {
         Ok(true)
     }
 
-    pub(super) fn emit(&self, event: Event) {
+    pub(super) fn emit(&self, event: Message) {
         if let Some(sink) = &self.worker_config.options.sink {
             sink.emit(event);
         }

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use crate::demo::workers::Workers;
 use crate::demo::{Demo, DemoError};
-use crate::model::{Event, Guide, Lesson, LessonAction, Moments, SessionStage, Step, TimedStep, Who};
+use crate::model::{Guide, Lesson, LessonAction, Message, Moments, SessionStage, Step, TimedStep, Who};
 use crate::postgres::{DEADLINE, Purpose, Session};
 use crate::queue::lesson_sql as sql;
 use crate::queue::{self, StepReader};
@@ -97,10 +97,10 @@ impl<'a> Stage<'a> {
         self.guide.since.get_or_insert(at);
         let action = LessonAction { at, who: who.clone(), sql: sql::for_psql(statements), stage };
         self.guide.script.actions.push(action);
-        self.demo.emit(Event::Guide(self.guide.clone()));
+        self.demo.emit(Message::Guide(self.guide.clone()));
         let moments = vec![TimedStep { at, step }];
         let moments = Moments { queue: "jobs".to_owned(), who: who.clone(), moments };
-        self.demo.emit(Event::Moments(moments.clone()));
+        self.demo.emit(Message::Moments(moments.clone()));
         self.steps.push(moments);
     }
 
@@ -173,7 +173,7 @@ impl<'a> Stage<'a> {
         if let Some(next) = self.guide.expected.iter_mut().find(|e| e.outcome.is_none()) {
             next.outcome = Some((is_true, seconds));
         }
-        self.demo.emit(Event::Guide(self.guide.clone()));
+        self.demo.emit(Message::Guide(self.guide.clone()));
     }
 
     pub(super) async fn expect(&mut self, is_true: impl Fn(&Self) -> bool) -> Result<(), DemoError> {

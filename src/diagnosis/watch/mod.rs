@@ -14,7 +14,7 @@ use std::time::Duration;
 use crate::config::Thresholds;
 use crate::diagnosis::assessment::alerts::Change;
 use crate::model::{
-    Backlog, Event, LastHour, Link, LinkState, Listen, ListenState, QueueFacts, Sample, Server, Wake,
+    Backlog, LastHour, Link, LinkState, Listen, ListenState, Message, QueueFacts, Sample, Server, Wake,
 };
 pub use queue::QueueWatch;
 use queue::Rules;
@@ -62,25 +62,25 @@ impl<V: Default> Watch<V> {
         Self { rules: Rules { limits, fallback_s, is_in_fleet: true }, ..Self::default() }
     }
 
-    pub(crate) fn add(&mut self, event: Event, mono: Duration) {
+    pub(crate) fn add(&mut self, event: Message, mono: Duration) {
         if self.is_about_gone_queue(&event) {
             return;
         }
         match event {
-            Event::Link(link) => self.add_link(link, mono),
-            Event::Listen(listen) => self.add_listen(listen, mono),
-            Event::Wake(wake) => self.add_wake(&wake),
-            Event::Sample(sample) => drop(self.add_sample(sample.into(), mono)),
-            Event::Backlog(backlog) => self.add_backlog(*backlog, mono),
-            Event::LastHour(hour) => self.add_last_hour(*hour, mono),
+            Message::Link(link) => self.add_link(link, mono),
+            Message::Listen(listen) => self.add_listen(listen, mono),
+            Message::Wake(wake) => self.add_wake(&wake),
+            Message::Sample(sample) => drop(self.add_sample(sample.into(), mono)),
+            Message::Backlog(backlog) => self.add_backlog(*backlog, mono),
+            Message::LastHour(hour) => self.add_last_hour(*hour, mono),
             _ => {}
         }
     }
 
-    pub(crate) fn is_about_gone_queue(&self, event: &Event) -> bool {
+    pub(crate) fn is_about_gone_queue(&self, event: &Message) -> bool {
         match event {
-            Event::Sample(sample) => self.gone.contains(&sample.queue),
-            Event::Backlog(backlog) => self.gone.contains(&backlog.queue),
+            Message::Sample(sample) => self.gone.contains(&sample.queue),
+            Message::Backlog(backlog) => self.gone.contains(&backlog.queue),
             _ => false,
         }
     }

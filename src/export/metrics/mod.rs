@@ -17,7 +17,7 @@ pub(crate) use page::render;
 
 use crate::config::Thresholds;
 use crate::diagnosis::Watch;
-use crate::model::Event;
+use crate::model::Message;
 
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
@@ -31,7 +31,7 @@ impl Exporter {
         Self(Watch::new(limits, fallback_s))
     }
 
-    pub fn add(&mut self, event: Event, mono: Duration) {
+    pub fn add(&mut self, event: Message, mono: Duration) {
         self.0.add(event, mono);
     }
 

@@ -1,23 +1,45 @@
-//! Events: everything that the screen, a recording or a log learns about the queues.
+//! What a worker reports: its listen session, its claims, and notes for a log.
 
-use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::model::{
-    Audited, Backlog, BudgetState, ClaimOutcome, Ended, Guide, JobDetail, JobList, LastHour, Moments,
-    Preview, Sample, ScanReason, Server, TableEvent,
-};
+use crate::model::{BudgetState, ClaimOutcome, ScanReason};
 
-/// Why a session ended or couldn't start.
+/// What a worker reports to its [`Sink`].
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Event {
+    /// The session that waits for wake-ups has come or gone.
+    Listen(Listen),
+    /// The worker has done something.
+    Worker(WorkerEvent),
+    /// A sentence for a log.
+    Note(Note),
+}
+
+/// Receives a worker's events. Any `Fn(Event)` is one. It must not block, because the worker waits for it.
+pub trait Sink: Send + Sync + 'static {
+    /// Takes one event.
+    fn emit(&self, event: Event);
+}
+
+impl<F: Fn(Event) + Send + Sync + 'static> Sink for F {
+    fn emit(&self, event: Event) {
+        self(event)
+    }
+}
+
+/// Why a session ended or couldn't start, or why a statement failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ErrorDetails {
+    /// PostgreSQL's code for the error. `None` if the error isn't the server's.
     pub sqlstate: Option<String>,
     /// One line, cleaned.
     pub message: String,
 }
 
 impl ErrorDetails {
-    pub fn new(sqlstate: Option<&str>, message: impl ToString) -> Self {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn new(sqlstate: Option<&str>, message: impl ToString) -> Self {
         Self { sqlstate: sqlstate.map(str::to_owned), message: message.to_string() }
     }
 
@@ -45,79 +67,60 @@ impl std::fmt::Display for ErrorDetails {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Link {
-    Up(Box<Server>),
-    Down(ErrorDetails),
-    /// Connecting failed. The next attempt follows after `after_ms`.
-    Retry {
-        attempt: u32,
-        after_ms: u64,
-        loss: ErrorDetails,
-    },
-}
-
 /// Steps of a reconnect, in milliseconds since the connection was lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phases {
+    /// The server accepted a new connection.
     pub connected_ms: u64,
     /// LISTEN was committed and confirmed.
     pub listening_ms: u64,
 }
 
+/// A change of the session that waits for wake-ups.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Listen {
     /// LISTEN was committed, and confirmed in a later transaction.
     Up {
+        /// The session's process on the server.
         pid: i32,
+        /// The channels that it listens on.
         channels: Vec<String>,
+        /// How long it took.
         phases: Phases,
         /// Whether an earlier session was lost before this one.
         again: bool,
     },
+    /// The session has ended. Another one follows.
     Down {
+        /// Why it ended.
         loss: ErrorDetails,
+        /// How long it had listened.
         up_ms: u64,
     },
-    /// Connecting failed. The next attempt follows after `after_ms`.
+    /// Connecting failed.
     Retry {
+        /// The number of this attempt.
         attempt: u32,
+        /// The time until the next one.
         after_ms: u64,
+        /// Why it failed.
         loss: ErrorDetails,
     },
     /// LISTEN has no effect, because a pooler that isn't in session mode sent it to another backend. Only fallback
     /// scans find jobs.
     Deaf {
+        /// A sentence for a log.
         why: String,
     },
     /// No queue has a channel, so only fallback scans find jobs.
     Off,
 }
 
-/// Wake-ups that arrived together on one channel.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Wake {
-    pub channel: String,
-    pub count: u64,
-    /// Length of the longest payload in bytes, if it's longer than a wake-up's payload should be.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub too_long: Option<usize>,
-    /// Due times of the newly committed jobs, in seconds since 1970.
-    #[serde(skip)]
-    pub due: Vec<f64>,
-    /// Whether a wake-up came without a due time, so that `due` may be incomplete.
-    #[serde(skip)]
-    pub is_due_unknown: bool,
-}
-
-impl Wake {
-    pub fn new(channel: impl Into<String>, count: u64) -> Self {
-        Self { channel: channel.into(), count, too_long: None, due: Vec::new(), is_due_unknown: false }
-    }
-}
-
+/// How a worker got back to work after it had lost its listen session.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
+    /// The steps until it listened again.
     pub phases: Phases,
     /// Time from losing the connection until the first claims returned.
     pub scanned_ms: u64,
@@ -125,34 +128,54 @@ pub struct Recovery {
     pub jobs: u64,
 }
 
+/// Something that a worker has done, or couldn't do.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum WorkerEvent {
+    /// It has opened its queues.
     Started {
+        /// The name on its leases.
         name: String,
     },
+    /// It has ended.
     Stopped {
+        /// Unfinished jobs that other workers may take at once.
         given_back: u64,
         /// Why the worker stopped. `None` if it was asked to.
         trouble: Option<String>,
     },
+    /// It has claimed until no job was due.
     Drained {
+        /// The queue's name.
         queue: String,
+        /// Why it looked.
         reason: ScanReason,
+        /// Jobs that it got.
         jobs: u64,
     },
+    /// The server has answered a claim.
     Claim {
+        /// The queue's name.
         queue: String,
+        /// Whether it found jobs.
         outcome: ClaimOutcome,
+        /// Jobs that it got.
         jobs: u64,
+        /// How long the answer took.
         ms: f64,
     },
+    /// A claim ended in an error. The worker tries again.
     ClaimFailed {
+        /// The queue's name.
         queue: String,
+        /// The error.
         loss: ErrorDetails,
     },
     /// A job couldn't be finished or renewed, because the worker no longer had the lease.
     Lost {
+        /// The queue's name.
         queue: String,
+        /// The job's id.
         id: String,
         /// The worker's last step: done, failed or renew.
         what: String,
@@ -160,124 +183,43 @@ pub enum WorkerEvent {
         #[serde(default)]
         unanswered: bool,
     },
-    /// Jobs that were marked failed because their leases expired too often.
+    /// Jobs were marked failed, because their leases expired too often.
     Exhausted {
+        /// The queue's name.
         queue: String,
+        /// How many.
         jobs: u64,
     },
+    /// Old jobs were deleted, because their retention time was over.
     Pruned {
+        /// The queue's name.
         queue: String,
+        /// How many.
         jobs: u64,
     },
+    /// Old jobs couldn't be deleted.
     PruneFailed {
+        /// The queue's name.
         queue: String,
+        /// The error.
         loss: ErrorDetails,
     },
+    /// It has changed its pace, because of the server's load.
     Budget {
+        /// The new pace.
         state: BudgetState,
+        /// The figure that caused it.
         why: String,
     },
+    /// It listens again, and has looked for the jobs that came meanwhile.
     Recovered(Recovery),
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum ActionEvent {
-    /// The response to [`Intent::Preview`](crate::model::Intent::Preview).
-    Preview(Box<Preview>),
-    /// Number of jobs that an operation has handled so far.
-    Progress(u64),
-    /// A job of a list was changed. Only commands have such lists.
-    #[serde(skip)]
-    JobChanged(crate::model::JobResult),
-    /// Progress message of a careful retry (see `JobMatch::careful`).
-    Step(String),
-    Ended(Ended),
-    FaultDone {
-        text: String,
-    },
-    Refused {
-        what: String,
-        why: String,
-    },
-    /// An unknown event, recorded by another version of pgwake.
-    #[serde(untagged)]
-    Other(serde_json::Value),
-}
-
-pub fn lease_lost(what: &str, unanswered: bool) -> String {
-    if unanswered {
-        return "the lease expired before the server confirmed the result; unless it was saved, the job runs again"
-            .to_owned();
-    }
-    match what {
-        "renew" => "lost its lease, so its handler was stopped".to_owned(),
-        _ => format!("lost its lease, so the result ({what}) was not saved"),
-    }
-}
-
+/// A sentence for a log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
+    /// Whether it's a warning.
     pub warn: bool,
+    /// The sentence.
     pub text: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Event {
-    Link(Link),
-    Sample(Box<Sample>),
-    Backlog(Box<Backlog>),
-    Jobs(Box<JobList>),
-    Job(Box<JobDetail>),
-    Listen(Listen),
-    Wake(Wake),
-    Moments(Moments),
-    Worker(WorkerEvent),
-    Action(ActionEvent),
-    /// A demo lesson or fault started or made progress.
-    Guide(Guide),
-    Note(Note),
-    #[doc(hidden)]
-    Table(TableEvent),
-    /// The dashboard's worker has a handler now.
-    #[doc(hidden)]
-    Handler(FoundHandler),
-    #[doc(hidden)]
-    LastHour(Box<LastHour>),
-    /// New entries of the audit tables, oldest first. The first such event may be empty, and shows that there are tables.
-    #[doc(hidden)]
-    Audited(Vec<Audited>),
-}
-
-/// A handler that the configuration file names, or that a person has typed.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct FoundHandler {
-    pub name: String,
-    /// Its arguments may be secret, so recordings leave it out.
-    #[serde(skip)]
-    pub runs: Option<String>,
-    #[serde(skip)]
-    pub queues: Vec<String>,
-    /// The command, if a person has typed it into the dashboard.
-    #[serde(skip)]
-    pub typed: Option<String>,
-}
-
-/// An event with the time it arrived, as in a recording.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Stamped {
-    /// Milliseconds since the program started.
-    pub mono_ms: u64,
-    pub wall: DateTime<Utc>,
-    pub event: Event,
-}
-
-/// Receives events. Implementations must not block: if they're too slow, they drop events.
-pub trait Sink: Send + Sync + 'static {
-    fn emit(&self, event: Event);
-}
-
-impl<F: Fn(Event) + Send + Sync + 'static> Sink for F {
-    fn emit(&self, event: Event) {
-        self(event)
-    }
 }

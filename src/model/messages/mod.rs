@@ -1,4 +1,5 @@
-//! Events for the screen, and intents from it.
+//! Messages for the screen, intents from it, and the events of a worker.
 
 pub(super) mod event;
 pub(super) mod intent;
+pub(super) mod message;

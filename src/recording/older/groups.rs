@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use crate::model::{
-    Backlog, Causes, Event, FailureTimes, JobGroups, JobState, Reading, Sample, Stamped, TimeSpan,
+    Backlog, Causes, FailureTimes, JobGroups, JobState, Message, Reading, Sample, Stamped, TimeSpan,
 };
 
 /// Such a backlog shows a give-up only by its cause.
@@ -20,15 +20,15 @@ pub(super) fn upgrade_backlog(backlog: &mut Backlog) {
 
 /// Gives each sample the groups of the newest backlog before the next sample, unless the recording has them in its samples.
 pub(super) fn copy_into_samples(events: &mut [Stamped]) {
-    if events.iter().any(|it| matches!(&it.event, Event::Sample(sample) if !sample.groups.is_unread())) {
+    if events.iter().any(|it| matches!(&it.event, Message::Sample(sample) if !sample.groups.is_unread())) {
         return;
     }
     let mut newest: HashMap<String, JobGroups> = HashMap::new();
     let mut last_samples: HashMap<String, &mut Sample> = HashMap::new();
     for stamped in events {
         let sample = match &mut stamped.event {
-            Event::Sample(sample) => sample.as_mut(),
-            Event::Backlog(backlog) => {
+            Message::Sample(sample) => sample.as_mut(),
+            Message::Backlog(backlog) => {
                 newest.insert(backlog.queue.clone(), groups_of(backlog));
                 let Some(sample) = last_samples.remove(&backlog.queue) else { continue };
                 sample

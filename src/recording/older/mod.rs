@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 
 use crate::model::{
-    ActionEvent, Event, Fault, Guide, Injection, InjectionStage, JobList, Link, Pace, Sample, Server,
+    ActionEvent, Fault, Guide, Injection, InjectionStage, JobList, Link, Message, Pace, Sample, Server,
     Stamped, UnreadQueue,
 };
 use figures::Spells;
@@ -28,11 +28,15 @@ pub(super) fn read_event(mut line: Value) -> serde_json::Result<Option<Stamped>>
     keys::upgrade_event(&mut line["event"]);
     let mut stamped: Stamped = serde_json::from_value(line)?;
     match &mut stamped.event {
-        Event::Link(Link::Up(server)) if server.unread.is_empty() => add_unread(server),
-        Event::Backlog(backlog) => groups::upgrade_backlog(backlog),
-        Event::Jobs(list) => mark_as_cut(list),
-        Event::Guide(guide) if guide.lesson.is_none() && guide.injection.is_none() => add_injection(guide),
-        Event::Action(ActionEvent::Refused { what, .. }) if what == "stopping" => *what = "this".to_owned(),
+        Message::Link(Link::Up(server)) if server.unread.is_empty() => add_unread(server),
+        Message::Backlog(backlog) => groups::upgrade_backlog(backlog),
+        Message::Jobs(list) => mark_as_cut(list),
+        Message::Guide(guide) if guide.lesson.is_none() && guide.injection.is_none() => {
+            add_injection(guide)
+        }
+        Message::Action(ActionEvent::Refused { what, .. }) if what == "stopping" => {
+            *what = "this".to_owned()
+        }
         _ => {}
     }
     Ok(Some(stamped))
@@ -51,7 +55,7 @@ pub(super) fn complete_samples(events: &mut [Stamped]) {
     groups::copy_into_samples(events);
     let mut paces: HashMap<String, Pace> = HashMap::new();
     for stamped in events {
-        let Event::Sample(sample) = &mut stamped.event else { continue };
+        let Message::Sample(sample) = &mut stamped.event else { continue };
         groups::upgrade_sample(sample);
         if sample.activity.pace.is_none() {
             let pace = paces.entry(sample.queue.clone()).or_default();

@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 
-use crate::model::{Event, Fault, JobState, Proof, Sample};
+use crate::model::{Fault, JobState, Message, Proof, Sample};
 use crate::recording::read;
 
 const AT: &str = "2026-01-01T00:00:00Z";
@@ -18,15 +18,15 @@ fn event(content: Value) -> Value {
     json!({ "mono_ms": 0, "wall": AT, "event": content })
 }
 
-fn events(lines: &[Value]) -> Vec<Event> {
+fn events(lines: &[Value]) -> Vec<Message> {
     let lines: String = lines.iter().map(|line| format!("{line}\n")).collect();
     let recording = read(format!("{{\"pgwake_recording\":1}}\n{lines}").as_bytes()).unwrap();
     assert_eq!(recording.broken, None);
     recording.events.into_iter().map(|stamped| stamped.event).collect()
 }
 
-fn as_sample(event: &Event) -> &Sample {
-    let Event::Sample(sample) = event else { panic!("{event:?}") };
+fn as_sample(event: &Message) -> &Sample {
+    let Message::Sample(sample) = event else { panic!("{event:?}") };
     sample
 }
 
@@ -79,7 +79,7 @@ fn earlier_proofs_spells_and_guides_get_their_names_of_today() {
         event(json!({ "Plan": { "ledger": "jobs" } })),
         event(json!({ "Guide": guide })),
     ]);
-    let [first, Event::Guide(guide)] = &events[..] else { panic!("{events:?}") };
+    let [first, Message::Guide(guide)] = &events[..] else { panic!("{events:?}") };
     let activity = &as_sample(first).activity;
     assert_eq!(activity.pace.as_ref().unwrap().proof, Some(Proof::RecordedSuccess));
     let surge = activity.last_jobs.current().unwrap().all.surge.unwrap();

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::model::{Event, Sink, WorkerEvent};
+use crate::model::{Message, MessageSink, WorkerEvent};
 
 /// Samples and backlogs don't count, because there's at most one of each per queue.
 const CAPACITY: usize = 1024;
@@ -21,13 +21,13 @@ pub struct EventBuffer {
 
 #[derive(Default)]
 struct Queue {
-    events: VecDeque<Event>,
+    events: VecDeque<Message>,
     dropped: u64,
 }
 
 impl EventBuffer {
     /// Waits for the next event. Cancel-safe: an event is removed only when it's returned.
-    pub async fn next(&self) -> Event {
+    pub async fn next(&self) -> Message {
         loop {
             if let Some(event) = self.try_next() {
                 return event;
@@ -36,7 +36,7 @@ impl EventBuffer {
         }
     }
 
-    pub fn try_next(&self) -> Option<Event> {
+    pub fn try_next(&self) -> Option<Message> {
         self.queue.lock().events.pop_front()
     }
 
@@ -46,16 +46,16 @@ impl EventBuffer {
     }
 }
 
-pub fn log_note(sink: &dyn Sink, text: &str) {
-    sink.emit(Event::Note(crate::model::Note { warn: false, text: crate::text::clean(text) }));
+pub fn log_note(sink: &dyn MessageSink, text: &str) {
+    sink.emit(Message::Note(crate::model::Note { warn: false, text: crate::text::clean(text) }));
 }
 
 /// Whether an event is purely informational. Such events are dropped first, because dropping a state change would leave
 /// the screen showing the old state.
-fn is_message(event: &Event) -> bool {
+fn is_message(event: &Message) -> bool {
     match event {
-        Event::Wake(_) | Event::Moments(_) | Event::Note(_) => true,
-        Event::Worker(worker) => !matches!(
+        Message::Wake(_) | Message::Moments(_) | Message::Note(_) => true,
+        Message::Worker(worker) => !matches!(
             worker,
             WorkerEvent::Started { .. } | WorkerEvent::Stopped { .. } | WorkerEvent::Budget { .. }
         ),
@@ -63,25 +63,25 @@ fn is_message(event: &Event) -> bool {
     }
 }
 
-fn is_figures(event: &Event) -> bool {
-    matches!(event, Event::Sample(_) | Event::Backlog(_))
+fn is_figures(event: &Message) -> bool {
+    matches!(event, Message::Sample(_) | Message::Backlog(_))
 }
 
-impl Sink for EventBuffer {
-    fn emit(&self, event: Event) {
+impl MessageSink for EventBuffer {
+    fn emit(&self, event: Message) {
         {
             let mut q = self.queue.lock();
             match &event {
-                Event::Sample(new) => {
-                    q.events.retain(|e| !matches!(e, Event::Sample(old) if old.queue == new.queue));
+                Message::Sample(new) => {
+                    q.events.retain(|e| !matches!(e, Message::Sample(old) if old.queue == new.queue));
                     q.events.push_back(event);
                 }
-                Event::Backlog(new) => {
-                    q.events.retain(|e| !matches!(e, Event::Backlog(old) if old.queue == new.queue));
+                Message::Backlog(new) => {
+                    q.events.retain(|e| !matches!(e, Message::Backlog(old) if old.queue == new.queue));
                     q.events.push_back(event);
                 }
-                Event::Wake(new) => {
-                    if let Some(Event::Wake(last)) = q.events.back_mut()
+                Message::Wake(new) => {
+                    if let Some(Message::Wake(last)) = q.events.back_mut()
                         && last.channel == new.channel
                     {
                         last.count += new.count;
@@ -108,10 +108,10 @@ mod tests {
     use super::*;
     use crate::model::{Note, Sample, Wake};
 
-    fn sample(queue: &str, pass: u64) -> Event {
+    fn sample(queue: &str, pass: u64) -> Message {
         let mut s = Sample::empty(queue, chrono::DateTime::UNIX_EPOCH);
         s.pass = pass;
-        Event::Sample(Box::new(s))
+        Message::Sample(Box::new(s))
     }
 
     #[test]
@@ -136,15 +136,15 @@ mod tests {
     #[test]
     fn wakeups_fold_and_a_slow_reader_loses_the_oldest_with_a_count() {
         let events = EventBuffer::default();
-        let wake = |n| Event::Wake(Wake::new("c", n));
+        let wake = |n| Message::Wake(Wake::new("c", n));
         events.emit(wake(1));
         events.emit(wake(2));
         events.emit(wake(1));
         assert_eq!(events.try_next(), Some(wake(4)));
         for i in 0..CAPACITY + 5 {
-            events.emit(Event::Note(Note { warn: false, text: i.to_string() }));
+            events.emit(Message::Note(Note { warn: false, text: i.to_string() }));
         }
         assert_eq!(events.dropped(), 5);
-        assert_eq!(events.try_next(), Some(Event::Note(Note { warn: false, text: "5".into() })));
+        assert_eq!(events.try_next(), Some(Message::Note(Note { warn: false, text: "5".into() })));
     }
 }

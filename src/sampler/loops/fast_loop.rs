@@ -13,8 +13,8 @@ use super::attention::{Attention, Shown};
 use super::looking_back::{AuditWatch, read_last_hour};
 use super::passes::{BEFORE_RECOUNT, Extent, Passes, Site};
 use crate::model::{
-    Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
-    WorkerRow,
+    Audited, ErrorDetails, FEW_QUEUES, LastHour, Link, Message, MessageSink, Note, Reading, Sample, Server,
+    Trouble, WorkerRow,
 };
 use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
 use crate::queue::profile::Profile;
@@ -204,7 +204,7 @@ impl Sampler {
     pub(super) async fn ensure_same_guesses(
         &mut self,
         samples: &[Sample],
-        sink: &dyn Sink,
+        sink: &dyn MessageSink,
     ) -> Result<(), Error> {
         let Opened { session, catalog, .. } = &mut self.open;
         let has_new_guess = Box::pin(self.guesses.follow(session, catalog, &self.setup, samples)).await;
@@ -215,9 +215,9 @@ impl Sampler {
         Ok(())
     }
 
-    fn tell_news(&mut self, sink: &dyn Sink) {
+    fn tell_news(&mut self, sink: &dyn MessageSink) {
         for note in self.open.catalog.notes.drain(..) {
-            sink.emit(Event::Note(note));
+            sink.emit(Message::Note(note));
         }
     }
 
@@ -374,7 +374,7 @@ impl Sampler {
     /// the sampling interval.
     pub async fn run(
         self,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
         intervals: watch::Receiver<Duration>,
         stop: watch::Receiver<bool>,
     ) {
@@ -385,7 +385,7 @@ impl Sampler {
     /// Does what [`Sampler::run`] does, for a sink that knows the server already.
     pub(super) async fn keep_sampling(
         mut self,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
         mut intervals: watch::Receiver<Duration>,
         mut stop: watch::Receiver<bool>,
     ) {
@@ -403,9 +403,9 @@ impl Sampler {
                 self.outage.take_if(|(back, _)| back.elapsed() >= WORKERS_RETURN);
                 sink.emit(match error {
                     QueueError::Pg(Error::Changed(what)) => {
-                        Event::Note(Note { warn: false, text: what.to_owned() })
+                        Message::Note(Note { warn: false, text: what.to_owned() })
                     }
-                    _ => Event::Link(Link::Down(loss.clone())),
+                    _ => Message::Link(Link::Down(loss.clone())),
                 });
             }
             if self.successful > before {
@@ -453,7 +453,7 @@ impl Sampler {
         Ok(std::mem::replace(&mut self.open, open).catalog.known)
     }
 
-    async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
+    async fn reconnect(&mut self, sink: &dyn MessageSink) -> Result<(), QueueError> {
         let before = self.open.known().server.queues.clone();
         self.reopen().await?;
         self.tell_news(sink);
@@ -464,21 +464,21 @@ impl Sampler {
         self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
         for note in describe_changes(&before, &self.open.known().server) {
-            sink.emit(Event::Note(note));
+            sink.emit(Message::Note(note));
         }
         Ok(())
     }
 
-    pub(super) fn announce(&self, sink: &dyn Sink) {
-        sink.emit(Event::Link(Link::Up(Box::new(self.open.known().server.clone()))));
+    pub(super) fn announce(&self, sink: &dyn MessageSink) {
+        sink.emit(Message::Link(Link::Up(Box::new(self.open.known().server.clone()))));
         for text in self.left_out() {
-            sink.emit(Event::Note(Note { warn: true, text }));
+            sink.emit(Message::Note(Note { warn: true, text }));
         }
     }
 
     async fn sample_until_lost(
         &mut self,
-        sink: &dyn Sink,
+        sink: &dyn MessageSink,
         intervals: &mut watch::Receiver<Duration>,
     ) -> Result<Infallible, QueueError> {
         if self.is_lost {
@@ -499,7 +499,7 @@ impl Sampler {
                 }
             };
             for text in self.passes.rewinds.notes.drain(..) {
-                sink.emit(Event::Note(Note { warn: true, text }));
+                sink.emit(Message::Note(Note { warn: true, text }));
             }
             let rhythm = Rhythm {
                 all: pause,
@@ -513,7 +513,7 @@ impl Sampler {
                     sample.cost.effective_ms =
                         millis(rhythm.of_shown(self.setup.sampling.interval.max(self.pause_of_shown())));
                 }
-                sink.emit(Event::Sample(Box::new(sample)));
+                sink.emit(Message::Sample(Box::new(sample)));
             }
             self.wait_for_pass(began, rhythm, sink, intervals).await?;
         }
@@ -524,7 +524,7 @@ impl Sampler {
         &mut self,
         began: Instant,
         rhythm: Rhythm,
-        sink: &dyn Sink,
+        sink: &dyn MessageSink,
         intervals: &mut watch::Receiver<Duration>,
     ) -> Result<(), Error> {
         let attention = self.attention.clone().unwrap_or_default();
@@ -579,7 +579,7 @@ impl Sampler {
                 if name.as_ref() == Some(&sample.queue) {
                     sample.cost.effective_ms = millis(rhythm.of_shown(pause));
                 }
-                sink.emit(Event::Sample(Box::new(sample)));
+                sink.emit(Message::Sample(Box::new(sample)));
             }
         }
     }
@@ -663,11 +663,11 @@ fn is_missing(sample: &Sample) -> bool {
 pub async fn pause(
     backoff: &mut Backoff,
     loss: ErrorDetails,
-    sink: &dyn Sink,
+    sink: &dyn MessageSink,
     stop: &mut watch::Receiver<bool>,
 ) -> bool {
     let pause = backoff.next_pause();
-    sink.emit(Event::Link(Link::Retry {
+    sink.emit(Message::Link(Link::Retry {
         attempt: backoff.attempts(),
         after_ms: u64::try_from(pause.as_millis()).unwrap_or(u64::MAX),
         loss,

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use tokio::join;
 
 use crate::estimate::last_hour;
-use crate::model::{Audited, Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};
+use crate::model::{Audited, FEW_QUEUES, LastHour, Message, MessageSink, Reading, Rebuilt, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{self, AuditTrail, Queue, Span};
 use crate::sampler::catalog::opened::Opened;
@@ -39,7 +39,7 @@ impl LookingBack {
         open: &Opened,
         surveys: &Surveys,
         shown: Option<&str>,
-        sink: &dyn Sink,
+        sink: &dyn MessageSink,
     ) {
         for queue in &open.known().queues {
             let is_wanted = open.known().queues.len() <= FEW_QUEUES || shown == Some(queue.name());
@@ -47,11 +47,11 @@ impl LookingBack {
             if is_wanted && is_rebuilt.is_due() && is_rebuilt.value() != Some(&true) {
                 let hour = read_last_hour(&open.session, &surveys.queue(queue)).await;
                 _ = is_rebuilt.keep_small(SmallRead::LastHour, Ok(hour.rebuilt.is_current()));
-                sink.emit(Event::LastHour(Box::new(hour)));
+                sink.emit(Message::LastHour(Box::new(hour)));
             }
         }
         if let Some(entries) = self.audit.read_new(&open.session).await {
-            sink.emit(Event::Audited(entries));
+            sink.emit(Message::Audited(entries));
         }
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::attention::Attention;
 use super::fast_loop::Sampler;
 use super::slow::SlowSampler;
-use crate::model::{Event, Intent, Link, Note, Sink};
+use crate::model::{Intent, Link, Message, MessageSink, Note};
 use crate::postgres::{Error, ListenConfig, Listener};
 use crate::queue::{self, BATCH, QueueError};
 use crate::text::channel_problem;
@@ -24,7 +24,7 @@ pub(crate) struct Runner {
     pub sampler: Box<Sampler>,
     pub slow: Box<SlowSampler>,
     pub listener: Arc<Listener>,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
 }
 
 /// How a screen steers a runner.
@@ -75,12 +75,12 @@ impl LookClock {
 
 impl Runner {
     /// Tells `sink` about the server, and starts to listen.
-    pub(crate) fn start(sampler: Sampler, sink: Arc<dyn Sink>) -> Self {
+    pub(crate) fn start(sampler: Sampler, sink: Arc<dyn MessageSink>) -> Self {
         sampler.announce(sink.as_ref());
         let setup = sampler.setup().clone();
         let channels = queue::channels(sampler.queues());
         if let Some(why) = channels.iter().find_map(|channel| channel_problem(channel)) {
-            sink.emit(Event::Note(Note { warn: true, text: format!("can't count wake-ups: {why}") }));
+            sink.emit(Message::Note(Note { warn: true, text: format!("can't count wake-ups: {why}") }));
         }
         let mut config = ListenConfig::of_valid(setup.conninfo.clone(), &channels);
         config.deadline = config.deadline.max(setup.sampling.probe_timeout);
@@ -131,7 +131,7 @@ impl Runner {
         passed?;
         if has_slow {
             for backlog in Box::pin(self.slow.pass()).await.unwrap_or_default() {
-                self.sink.emit(Event::Backlog(Box::new(backlog)));
+                self.sink.emit(Message::Backlog(Box::new(backlog)));
             }
         }
         let mut passes = 1;
@@ -165,7 +165,7 @@ impl Runner {
     }
 }
 
-async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> {
+async fn pass(sampler: &mut Sampler, sink: &dyn MessageSink) -> Result<(), QueueError> {
     let mut reopens = 0;
     let samples = loop {
         let read = async {
@@ -180,14 +180,14 @@ async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> 
         reopens += 1;
     };
     for sample in samples {
-        sink.emit(Event::Sample(Box::new(sample)));
+        sink.emit(Message::Sample(Box::new(sample)));
     }
     Ok(())
 }
 
-async fn reopen(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> {
+async fn reopen(sampler: &mut Sampler, sink: &dyn MessageSink) -> Result<(), QueueError> {
     Box::pin(sampler.reopen()).await?;
-    sink.emit(Event::Link(Link::Up(Box::new(sampler.server().clone()))));
+    sink.emit(Message::Link(Link::Up(Box::new(sampler.server().clone()))));
     Ok(())
 }
 

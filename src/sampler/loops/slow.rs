@@ -19,8 +19,8 @@ use super::listing::Listing;
 use super::looking_back::LookingBack;
 use crate::config::Sampling;
 use crate::model::{
-    Backlog, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState,
-    Payloads, Reading, Sink, TableEvent, Trouble, VacuumBlocker,
+    Backlog, ErrorDetails, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState, Message,
+    MessageSink, Payloads, Reading, TableEvent, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
 use crate::queue::{BATCH, Fact, LeaseDoubt, Queue, QueueError, SearchLimits};
@@ -105,7 +105,7 @@ impl SlowSampler {
 
     pub async fn run(
         mut self,
-        sink: Arc<dyn Sink>,
+        sink: Arc<dyn MessageSink>,
         mut asks: mpsc::Receiver<Intent>,
         mut stop: watch::Receiver<bool>,
     ) {
@@ -129,7 +129,7 @@ impl SlowSampler {
                         self.listing = None;
                         match Box::pin(self.begin_list(&queue, &query)).await {
                             Ok(listing) => self.listing = Some(Box::new(listing)),
-                            Err(e) => sink.emit(Event::Jobs(Box::new(Listing::failed(&queue, &query, &e)))),
+                            Err(e) => sink.emit(Message::Jobs(Box::new(Listing::failed(&queue, &query, &e)))),
                         }
                     }
                     Some(Intent::StopSearch) => self.listing = None,
@@ -158,7 +158,7 @@ impl SlowSampler {
                     }
                     next = full_at.min(after(count_every.max(self.pause_of_readings())));
                     for backlog in read.unwrap_or_default() {
-                        sink.emit(Event::Backlog(Box::new(backlog)));
+                        sink.emit(Message::Backlog(Box::new(backlog)));
                     }
                     if let (Some(looking_back), Some(open)) = (&mut self.looking_back, &self.open) {
                         Box::pin(looking_back.read(open, &self.surveys, shown_queue.as_deref(), sink.as_ref())).await;
@@ -168,7 +168,7 @@ impl SlowSampler {
                     let Some(mut listing) = self.listing.take() else { continue };
                     Box::pin(self.go_on(&mut listing)).await;
                     if let Some(list) = listing.news() {
-                        sink.emit(Event::Jobs(Box::new(list)));
+                        sink.emit(Message::Jobs(Box::new(list)));
                     }
                     self.listing = Some(listing).filter(|listing| !listing.search.is_over());
                 }
@@ -241,17 +241,17 @@ impl SlowSampler {
     }
 
     /// Handles a request for a job list or a job's details. Returns `None` for any other intent.
-    pub async fn answer(&mut self, intent: &Intent) -> Option<Event> {
+    pub async fn answer(&mut self, intent: &Intent) -> Option<Message> {
         match intent {
             Intent::Jobs { queue, query } => {
                 let mut listing = match Box::pin(self.begin_list(queue, query)).await {
                     Ok(listing) => listing,
-                    Err(e) => return Some(Event::Jobs(Box::new(Listing::failed(queue, query, &e)))),
+                    Err(e) => return Some(Message::Jobs(Box::new(Listing::failed(queue, query, &e)))),
                 };
                 while !listing.search.is_over() {
                     Box::pin(self.go_on(&mut listing)).await;
                 }
-                Some(Event::Jobs(Box::new(listing.list())))
+                Some(Message::Jobs(Box::new(listing.list())))
             }
             Intent::Job { queue, id, payload } => {
                 let detail = self.job(queue, id, *payload).await.unwrap_or_else(|e| JobDetail {
@@ -261,7 +261,7 @@ impl SlowSampler {
                     found: Reading::unknown(e.trouble()),
                     releases: Reading::unknown(Trouble::NotYet),
                 });
-                Some(Event::Job(Box::new(detail)))
+                Some(Message::Job(Box::new(detail)))
             }
             Intent::Payloads { queue, ids } => {
                 let mut answer = Payloads { queue: queue.clone(), ..Payloads::default() };
@@ -274,7 +274,7 @@ impl SlowSampler {
                         .by_id
                         .insert(id.clone(), clean(&found.remove(&at).flatten().unwrap_or_default()));
                 }
-                Some(Event::Table(TableEvent::Payloads(answer)))
+                Some(Message::Table(TableEvent::Payloads(answer)))
             }
             _ => None,
         }

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::event_buffer::log_note;
-use crate::model::{Event, Sink, Trouble};
+use crate::model::{Message, MessageSink, Trouble};
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::{self, StepReader};
 
@@ -17,7 +17,7 @@ const TRY_AGAIN: Duration = Duration::from_secs(5);
 const TRY_AGAIN_AT_LIMIT: Duration = Duration::from_secs(30);
 
 /// Emits the steps of all workers while `on` is true. Workers only report steps while they are being watched.
-pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Receiver<bool>) {
+pub async fn watch(conninfo: Conninfo, sink: Arc<dyn MessageSink>, mut on: watch::Receiver<bool>) {
     let mut reported = None;
     while on.wait_for(|on| *on).await.is_ok() {
         let error = tokio::select! {
@@ -40,7 +40,7 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn Sink>, mut on: watch::Recei
 }
 
 /// Emits steps until the session is lost.
-async fn follow(conninfo: &Conninfo, sink: &dyn Sink) -> Result<Infallible, Error> {
+async fn follow(conninfo: &Conninfo, sink: &dyn MessageSink) -> Result<Infallible, Error> {
     // Connect like the LISTEN session: a pooler would pass the advisory lock on to other clients.
     let session = Session::connect(conninfo.for_listening(), Purpose::Stats).await?;
     if session.is_behind_pooler() {
@@ -50,7 +50,7 @@ async fn follow(conninfo: &Conninfo, sink: &dyn Sink) -> Result<Infallible, Erro
     let mut reader = StepReader::default();
     loop {
         for moments in reader.read(&session).await? {
-            sink.emit(Event::Moments(moments));
+            sink.emit(Message::Moments(moments));
         }
         sleep(EVERY).await;
     }

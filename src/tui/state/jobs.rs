@@ -11,7 +11,7 @@ use super::listing::lists::{List, arrange, type_lines};
 use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected, notice};
 use crate::model::jobs::search_terms::SearchTerms;
-use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
+use crate::model::{Intent, JobList, JobQuery, JobState, Message, Now};
 use crate::search::parse_search;
 
 /// A sample has an open list of jobs read again once it's this old.
@@ -205,9 +205,9 @@ pub(super) fn follow_counts(app: &mut App, name: &str, stale_after: Duration, no
     open.read_again(stale_after, now)
 }
 
-pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent> {
+pub(super) fn on_answer(app: &mut App, event: Message, now: Now) -> Option<Intent> {
     match event {
-        Event::Backlog(backlog) => {
+        Message::Backlog(backlog) => {
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
             app.world.add_backlog(*backlog, now.mono);
@@ -220,10 +220,10 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
             }
             return ask;
         }
-        Event::Jobs(list) if list.query.is_brief => {
+        Message::Jobs(list) if list.query.is_brief => {
             app.latest_jobs.as_mut()?.take(*list, now);
         }
-        Event::Jobs(list) => {
+        Message::Jobs(list) => {
             let view = app.jobs.as_mut()?;
             let (is_first, queue) = (view.list.is_none(), view.queue.clone());
             let found = list.jobs.value().and_then(|jobs| jobs.first()).map(|job| job.id.clone());
@@ -236,7 +236,7 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
                 return open_job(app, queue, found, now);
             }
         }
-        Event::Job(detail) => {
+        Message::Job(detail) => {
             app.selected_job.answer(&detail);
             if let Some(Dialog::Job(view)) = &mut app.dialog
                 && view.queue == detail.queue

@@ -77,7 +77,7 @@ use crate::config::keys::{Key, Scope};
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Assessment, Diagnosis};
 use crate::diagnosis::{Finding, FleetView, Judged, Problem};
-use crate::model::{Ended, Event, LeaseDetail, LinkState, Now, QueueFacts, Sample, WorkerEvent};
+use crate::model::{Ended, LeaseDetail, LinkState, Message, Now, QueueFacts, Sample, WorkerEvent};
 use dialogs::dialog::Dialog;
 use listing::lists::{List, TypeLine, WorkerLine, arrange};
 use listing::sessions::SessionLine;
@@ -95,7 +95,7 @@ pub enum Msg {
     TypedLines,
     /// New size of the terminal: columns and rows.
     Resize(u16, u16),
-    Event(Box<Event>),
+    Event(Box<Message>),
     /// Mouse wheel, in rows. Positive: down.
     Scroll(i8),
     /// Click on a column and row of the terminal. The drawing code knows what's there and turns it into another
@@ -283,10 +283,10 @@ impl App {
     pub(crate) fn needs_frame_for(&self, msg: &Msg) -> bool {
         let Msg::Event(event) = msg else { return true };
         match &**event {
-            Event::Wake(_) | Event::Moments(_) | Event::Worker(WorkerEvent::Drained { .. }) => {
+            Message::Wake(_) | Message::Moments(_) | Message::Worker(WorkerEvent::Drained { .. }) => {
                 self.shows(Screen::WakeUps)
             }
-            Event::Backlog(_) => self.shows(Screen::Jobs) || self.backlog().is_none(),
+            Message::Backlog(_) => self.shows(Screen::Jobs) || self.backlog().is_none(),
             _ => true,
         }
     }

@@ -34,7 +34,7 @@ use super::{
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
 use crate::model::{
-    ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Lesson, Link, Now, Operation,
+    ActionEvent, Embedded, Ending, Fault, Intent, JobAction, Lesson, Link, Message, Now, Operation,
     TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, note_result, notice, refuse};
@@ -47,7 +47,7 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     let was_watching = app.shows(Screen::WakeUps);
     // Wake-ups and the like come in storms.
     let changes_board = match &msg {
-        Msg::Event(event) => matches!(**event, Event::Sample(_) | Event::Link(_)),
+        Msg::Event(event) => matches!(**event, Message::Sample(_) | Message::Link(_)),
         _ => true,
     };
     let is_from_person = matches!(msg, Msg::Key(_) | Msg::Scroll(_) | Msg::Row { .. } | Msg::Head(..));
@@ -56,9 +56,9 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     }
     let changes_verdict = match &msg {
         Msg::Event(event) => match &**event {
-            Event::Sample(sample) => app.queue().is_none_or(|queue| queue.name == sample.queue),
-            Event::Backlog(backlog) => app.queue().is_none_or(|queue| queue.name == backlog.queue),
-            other => matches!(other, Event::Link(_) | Event::LastHour(_)),
+            Message::Sample(sample) => app.queue().is_none_or(|queue| queue.name == sample.queue),
+            Message::Backlog(backlog) => app.queue().is_none_or(|queue| queue.name == backlog.queue),
+            other => matches!(other, Message::Link(_) | Message::LastHour(_)),
         },
         Msg::Tick => app.is_stale(now) || app.sample().is_none(),
         _ => true,
@@ -125,12 +125,12 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     Vec::new()
 }
 
-fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
+fn on_event(app: &mut App, event: Message, now: Now) -> Vec<Intent> {
     if app.world.is_about_gone_queue(&event) {
         return Vec::new();
     }
-    let is_sample = matches!(event, Event::Sample(_));
-    let is_unlogged = matches!(&event, Event::Wake(wake) if wake.too_long.is_none());
+    let is_sample = matches!(event, Message::Sample(_));
+    let is_unlogged = matches!(&event, Message::Wake(wake) if wake.too_long.is_none());
     let mut ask = None;
     // no need to check for missing samples when a sample has just arrived
     let mut intents = if is_sample { Vec::new() } else { on_silence(app, now) };
@@ -139,7 +139,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
     let world = &mut app.world;
     world.log.record(&event, now);
     match event {
-        Event::Link(link) => {
+        Message::Link(link) => {
             let first = world.server.is_none();
             if let Link::Up(server) = &link {
                 follow_queues(app, &server.queues, now);
@@ -150,8 +150,8 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
                 choose_first_queue(app);
             }
         }
-        Event::Listen(listen) => world.add_listen(listen, now.mono),
-        Event::Sample(sample) => {
+        Message::Listen(listen) => world.add_listen(listen, now.mono),
+        Message::Sample(sample) => {
             let sample = sample.into();
             intents.extend(on_sample(app, &sample, now));
             if !sample.groups.is_unread() {
@@ -159,17 +159,17 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             }
             Palette::refresh_queue(app, &sample.queue);
         }
-        Event::Wake(wake) => on_wake(world, &wake, now),
+        Message::Wake(wake) => on_wake(world, &wake, now),
         // A lesson can begin before the dashboard has connected.
-        Event::Moments(moments) if world.server.is_none() => {
+        Message::Moments(moments) if world.server.is_none() => {
             world.queue_or_insert(&moments.queue).steps.add(moments);
         }
-        Event::Moments(moments) => {
+        Message::Moments(moments) => {
             if let Some(queue) = world.queues.iter_mut().find(|q| q.name == moments.queue) {
                 queue.steps.add(moments);
             }
         }
-        Event::Worker(event) => {
+        Message::Worker(event) => {
             if let crate::model::WorkerEvent::Stopped { trouble, .. } = &event {
                 app.has_worker_just_stopped = app.playing.is_none();
                 if let Some(why) = trouble {
@@ -178,7 +178,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             }
             on_worker(&mut app.world, event);
         }
-        Event::Action(mut event) => {
+        Message::Action(mut event) => {
             if let ActionEvent::Preview(preview) = &mut event {
                 start_operation::add_known_deaths(app, preview, now);
                 start_operation::add_paused_types(app, preview, now);
@@ -191,15 +191,15 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             let acted = matches!(&event, ActionEvent::Ended(ended) if !ended.queue.is_empty());
             ask = app.jobs.as_ref().filter(|view| acted && !view.is_stopped).map(JobsView::intent);
         }
-        answer @ (Event::Backlog(_) | Event::Jobs(_) | Event::Job(_)) => {
+        answer @ (Message::Backlog(_) | Message::Jobs(_) | Message::Job(_)) => {
             return on_answer(app, answer, now).into_iter().collect();
         }
-        Event::Guide(guide) => on_guide(app, guide, now),
-        Event::Table(event) => ask = on_table_event(app, event, now),
-        Event::Handler(handler) => ask = on_handler(app, handler, now),
-        Event::LastHour(hour) => on_last_hour(app, *hour, now),
-        Event::Audited(entries) => on_audited(app, &entries, now),
-        Event::Note(_) => {}
+        Message::Guide(guide) => on_guide(app, guide, now),
+        Message::Table(event) => ask = on_table_event(app, event, now),
+        Message::Handler(handler) => ask = on_handler(app, handler, now),
+        Message::LastHour(hour) => on_last_hour(app, *hour, now),
+        Message::Audited(entries) => on_audited(app, &entries, now),
+        Message::Note(_) => {}
     }
     if app.frozen.is_none() && !is_unlogged {
         arrange(app, List::Events);
@@ -449,7 +449,7 @@ fn on_outcome(app: &mut App, key: Key, outcome: Outcome, now: Now) -> Option<Int
     if let Some(why) = refusal {
         // the connection may have been lost while the dialog was open
         let refused = ActionEvent::Refused { what: "this".to_owned(), why };
-        app.world.log.record(&Event::Action(refused.clone()), now);
+        app.world.log.record(&Message::Action(refused.clone()), now);
         on_operation_event(app, &refused, now);
         return None;
     }

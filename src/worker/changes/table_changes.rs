@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::model::{Event, Trouble};
+use crate::model::{Message, Trouble};
 use crate::postgres::Error;
 use crate::queue::{CatalogStamp, Queue, QueueError};
 use crate::worker::opening::{Scope, open};
@@ -77,7 +77,7 @@ impl Run {
             let session = connect(&setup, &[]).await?;
             let policy = Policy { concurrency, ..Policy::default() };
             let scope = Scope { names: &names, is_trial, policy, ..Scope::default() };
-            Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Event| {}).await?.queues.pop())
+            Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Message| {}).await?.queues.pop())
         }
     }
 

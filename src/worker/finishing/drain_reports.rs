@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use super::results::{JobResults, Kind};
-use crate::model::{DrainEvent, DrainProgress, Event, TableEvent};
+use crate::model::{DrainEvent, DrainProgress, Message, TableEvent};
 use crate::queue::Finished;
 use crate::worker::run::Run;
 use crate::worker::served_queue::ServedQueue;
@@ -44,7 +44,7 @@ impl Run {
                 && let Some(tally) = served.tally.as_mut().filter(|tally| now >= tally.report_at())
             {
                 tally.set_reported(progress.clone(), now);
-                self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Progress(progress))));
+                self.sink.emit(Message::Table(TableEvent::Drain(DrainEvent::Progress(progress))));
             }
         }
     }

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep_until, timeout};
 
-use crate::model::{Event, Sink, WorkerEvent};
+use crate::model::{Message, MessageSink, WorkerEvent};
 use crate::postgres::{Error, Purpose, Session, sqlstate};
 use crate::queue::Queue;
 use crate::worker::Setup;
@@ -45,7 +45,7 @@ pub(crate) struct Pruner {
 
 impl Pruner {
     /// Starts the tasks if jobs are kept for a limited time.
-    pub(crate) fn start(setup: &Setup, queues: &[Queue], sink: &Arc<dyn Sink>) -> Self {
+    pub(crate) fn start(setup: &Setup, queues: &[Queue], sink: &Arc<dyn MessageSink>) -> Self {
         let (stop, stopped) = watch::channel(false);
         let deleted: Arc<AtomicU64> = Arc::default();
         let mut tasks = JoinSet::new();
@@ -83,7 +83,7 @@ struct PruneTask {
     setup: Setup,
     queue: Queue,
     keep: Duration,
-    sink: Arc<dyn Sink>,
+    sink: Arc<dyn MessageSink>,
     /// Jobs that the worker has deleted from all its queues.
     deleted: Arc<AtomicU64>,
     stopped: watch::Receiver<bool>,
@@ -191,7 +191,7 @@ impl PruneTask {
     fn report_deleted(&mut self) {
         let (queue, jobs) = (self.queue.name().to_owned(), std::mem::take(&mut self.unreported));
         if jobs > 0 {
-            self.sink.emit(Event::Worker(WorkerEvent::Pruned { queue, jobs }));
+            self.sink.emit(Message::Worker(WorkerEvent::Pruned { queue, jobs }));
         }
     }
 
@@ -209,7 +209,7 @@ impl PruneTask {
         }
         self.failure = Some(text);
         let queue = self.queue.name().to_owned();
-        self.sink.emit(Event::Worker(WorkerEvent::PruneFailed { queue, loss }));
+        self.sink.emit(Message::Worker(WorkerEvent::PruneFailed { queue, loss }));
     }
 }
 

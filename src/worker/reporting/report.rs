@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::heartbeat::Beat;
 use super::stats::{CLAIMS_WINDOW, RECOVERY_WINDOW};
-use crate::model::{Event, Moments, Pause, VERSION, Who, WorkerRow};
+use crate::model::{Message, Moments, Pause, VERSION, Who, WorkerRow};
 use crate::postgres::{Backoff, Error};
 use crate::queue::{LocalReport, LocalReports, ServerClock};
 use crate::worker::run::Run;
@@ -133,7 +133,7 @@ impl Run {
         for served in self.served.iter_mut().filter(|_| local.is_watched()) {
             if let Some(moments) = served.moments.report(clock) {
                 let (queue, who) = (served.queue.name().to_owned(), Who::Worker(self.setup.name.clone()));
-                self.sink.emit(Event::Moments(Moments { queue, who, moments }));
+                self.sink.emit(Message::Moments(Moments { queue, who, moments }));
             }
         }
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::connections::RowLock;
-use crate::model::{Event, Note, Sink};
+use crate::model::{Message, MessageSink, Note};
 use crate::postgres::{DEADLINE, Error, random_u64};
 use crate::queue::{Job, Waiter, read_waiters};
 use crate::text::{clean, time_text};
@@ -37,7 +37,7 @@ pub(in crate::worker) struct Watch {
     pub time_limit: Option<Duration>,
     /// How long a stopped command may take to exit.
     pub cleanup: Duration,
-    pub sink: Arc<dyn Sink>,
+    pub sink: Arc<dyn MessageSink>,
 }
 
 impl Watch {
@@ -121,7 +121,7 @@ impl Watch {
     }
 
     fn warn(&self, text: String) {
-        self.sink.emit(Event::Note(Note { warn: true, text }));
+        self.sink.emit(Message::Note(Note { warn: true, text }));
     }
 }
 

@@ -8,7 +8,7 @@ use crate::support::proxy::Proxy;
 use crate::support::queue::{ask, conninfo, number, run};
 use crate::support::{DEADLINE, connect, copied, database, database_on, server, wait_until};
 use pgwake::demo::{Halt, Server};
-use pgwake::model::{Event, Listen, Wake};
+use pgwake::model::{Listen, Message, Wake};
 use pgwake::postgres::{ListenConfig, ListenState};
 use tokio::time::timeout;
 
@@ -367,7 +367,7 @@ async fn an_oversized_payload_is_reported_by_its_length_only() {
     }
     assert_eq!(longest, Some(300));
     let text =
-        pgwake::export::event_text(&Event::Wake(Wake { too_long: longest, ..wake("work") })).unwrap();
+        pgwake::export::event_text(&Message::Wake(Wake { too_long: longest, ..wake("work") })).unwrap();
     assert_eq!(
         text,
         "a notification on work carries 300 bytes; in your own code, send 128 at most, and no personal data"

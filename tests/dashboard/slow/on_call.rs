@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use pgwake::model::Event;
+use pgwake::model::Message;
 
 use crate::program::{self, Screen};
 use crate::support::Db;
@@ -54,7 +54,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     assert!(!text.contains("4111-payload") && !report.contains("4111-payload"));
     let recording = pgwake::recording::read(text.as_bytes()).unwrap();
     assert_eq!(recording.broken, None);
-    assert!(recording.events.iter().any(|it| matches!(it.event, Event::LastHour(_))));
+    assert!(recording.events.iter().any(|it| matches!(it.event, Message::LastHour(_))));
     let replay = Screen::start(&["replay", file.to_str().unwrap()], &[], (200, 42));
     replay.wait("the same verdict", |text| {
         text.contains("jobs fail  since ") && text.contains("before pgwake started")

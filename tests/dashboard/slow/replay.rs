@@ -24,10 +24,10 @@ fn session() -> Vec<Stamped> {
     let loss =
         |code: &str| ErrorDetails { sqlstate: Some(code.into()), message: "terminating connection".into() };
     let mut events = vec![
-        (0.1, Event::Link(Link::Up(Box::new(fixtures::server())))),
+        (0.1, Message::Link(Link::Up(Box::new(fixtures::server())))),
         (
             0.25,
-            Event::Listen(Listen::Up {
+            Message::Listen(Listen::Up {
                 pid: 4101,
                 channels: vec!["pgwake_work".into()],
                 phases: Phases { connected_ms: 12, listening_ms: 21 },
@@ -43,20 +43,20 @@ fn session() -> Vec<Stamped> {
             let leases = vec![fixtures::lease(t.into(), 7, "担当者-@", 130, i64::from(t % 7) - 3)];
             fixtures::hold(&mut s, leases, &[]);
         }
-        events.push((at, Event::Sample(Box::new(s))));
+        events.push((at, Message::Sample(Box::new(s))));
         if t % 9 == 0 {
-            events.push((at + 0.2, Event::Wake(Wake::new("pgwake_work", 3))));
+            events.push((at + 0.2, Message::Wake(Wake::new("pgwake_work", 3))));
         }
     }
-    events.push((149.5, Event::Link(Link::Down(loss("57P01")))));
-    events.push((149.5, Event::Listen(Listen::Down { loss: loss("57P01"), up_ms: 149_000 })));
-    events.push((155.0, Event::Link(Link::Retry { attempt: 2, after_ms: 4_000, loss: loss("57P03") })));
-    events.push((169.0, Event::Link(Link::Up(Box::new(fixtures::server())))));
-    events.push((200.0, Event::Worker(WorkerEvent::Started { name: "here".into() })));
-    events.push((231.5, Event::Action(ActionEvent::FaultDone { text: "a fault".into() })));
-    events.push((240.0, Event::Note(Note { warn: true, text: "메일 \u{240a} @".into() })));
+    events.push((149.5, Message::Link(Link::Down(loss("57P01")))));
+    events.push((149.5, Message::Listen(Listen::Down { loss: loss("57P01"), up_ms: 149_000 })));
+    events.push((155.0, Message::Link(Link::Retry { attempt: 2, after_ms: 4_000, loss: loss("57P03") })));
+    events.push((169.0, Message::Link(Link::Up(Box::new(fixtures::server())))));
+    events.push((200.0, Message::Worker(WorkerEvent::Started { name: "here".into() })));
+    events.push((231.5, Message::Action(ActionEvent::FaultDone { text: "a fault".into() })));
+    events.push((240.0, Message::Note(Note { warn: true, text: "메일 \u{240a} @".into() })));
     events.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let stamp = |(at, event): (f64, Event)| {
+    let stamp = |(at, event): (f64, Message)| {
         let now = fixtures::now_at(at);
         Stamped { mono_ms: now.mono.as_millis() as u64, wall: now.wall, event }
     };
@@ -234,7 +234,7 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     assert!(!fs::read_to_string(&path).unwrap().contains("MARKER"));
     let whole = recording::read(fs::read(&path).unwrap().as_slice()).unwrap();
     assert_eq!(whole.broken, None);
-    assert!(whole.events.iter().any(|e| matches!(e.event, Event::Sample(_))));
+    assert!(whole.events.iter().any(|e| matches!(e.event, Message::Sample(_))));
     let mut again = start(&args);
     again.wait_for("the file exists already");
     assert_eq!(again.end().0, 1);

@@ -30,26 +30,26 @@ fn program() {
         if mode == "slow" {
             std::thread::sleep(Duration::from_millis(700));
         }
-        other_half.emit(Event::Link(Link::Up(Box::new(fixtures::server()))));
+        other_half.emit(Message::Link(Link::Up(Box::new(fixtures::server()))));
         for leases in 0..3 {
             let mut s = fixtures::flowing(1, 3.0, 3.0, 1_204 + leases);
             fixtures::hold(&mut s, vec![fixtures::lease(1, 4700, "mail-worker-7", 130, -10)], &[]);
-            other_half.emit(Event::Sample(Box::new(s)));
+            other_half.emit(Message::Sample(Box::new(s)));
         }
         // From here on the database hangs: no more samples arrive on their own.
         while let Some(intent) = requests.blocking_recv() {
             match intent {
                 Intent::Preview(Operation::Jobs { .. }) if mode == "panic here" => {
-                    other_half.emit(Event::Note(Note { warn: true, text: "break".into() }));
+                    other_half.emit(Message::Note(Note { warn: true, text: "break".into() }));
                 }
                 Intent::Run(_) if mode.starts_with("ring") => {
                     // Two alerts fire, one right after the other.
                     let mut s = fixtures::flowing(2, 3.0, 3.0, 1_204);
                     s.vitals.oldest_ready = Reading::exact(Some(75.0), s.taken_at);
                     s.queue = "jobs".into();
-                    other_half.emit(Event::Sample(Box::new(s.clone())));
+                    other_half.emit(Message::Sample(Box::new(s.clone())));
                     s.queue = "outbox".into();
-                    other_half.emit(Event::Sample(Box::new(s)));
+                    other_half.emit(Message::Sample(Box::new(s)));
                 }
                 Intent::Run(_) if mode == "panic" => panic!("a fault on another thread"),
                 Intent::Run(_) => {
@@ -60,11 +60,11 @@ fn program() {
                         text: "wake-up sent on pgwake_work".into(),
                         ..Ended::default()
                     };
-                    other_half.emit(Event::Action(ActionEvent::Ended(ended)));
+                    other_half.emit(Message::Action(ActionEvent::Ended(ended)));
                 }
                 Intent::Preview(operation) => {
                     let preview = fixtures::preview(operation, "a wake-up", None, 0);
-                    other_half.emit(Event::Action(ActionEvent::Preview(Box::new(preview))));
+                    other_half.emit(Message::Action(ActionEvent::Preview(Box::new(preview))));
                 }
                 _ => {}
             }
@@ -76,7 +76,7 @@ fn program() {
         colours: Colours::True,
         // The recorder runs on the drawing thread, so it can cause a panic there.
         recorder: Some(Box::new(|stamped| {
-            if let Event::Note(note) = &stamped.event {
+            if let Message::Note(note) = &stamped.event {
                 assert_ne!(note.text, "break", "a fault on the drawing thread");
             }
         })),

@@ -10,7 +10,7 @@ use super::watched::{CRITICAL, WARNING, Watched};
 use crate::support::processes::state_of;
 use crate::support::{DEADLINE, connect, wait_until};
 use pgwake::demo::DemoOptions;
-use pgwake::model::{Event, Fault, Sink};
+use pgwake::model::{Fault, Message, MessageSink};
 use tokio_postgres::Client;
 
 /// A heartbeat and its deadline take 8 s.
@@ -32,8 +32,8 @@ impl Broken {
     async fn with_fallback(fallback: Duration) -> Self {
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         let told = notes.clone();
-        let sink: Arc<dyn Sink> = Arc::new(move |event: Event| {
-            if let Event::Note(note) = event {
+        let sink: Arc<dyn MessageSink> = Arc::new(move |event: Message| {
+            if let Message::Note(note) = event {
                 told.lock().unwrap().push(note.text);
             }
         });

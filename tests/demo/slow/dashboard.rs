@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use pgwake::config::Settings;
 use pgwake::demo::DemoOptions;
-use pgwake::model::{Event, Expected, Fault, Now, Sink};
+use pgwake::model::{Expected, Fault, Message, MessageSink, Now};
 use pgwake::postgres::{ListenConfig, Listener};
 use pgwake::sampler::{self, Sampler, SlowSampler};
 use pgwake::tui::state::{App, Msg, Setup, update};
@@ -38,7 +38,7 @@ impl Dashboard {
         (setup.thresholds, setup.fallback_s) = (settings().thresholds, options.fallback.as_secs_f64());
         let app = Arc::new(Mutex::new(App::new(setup)));
         let (shown, also, start) = (app.clone(), options.sink.clone(), Instant::now());
-        let sink: Arc<dyn Sink> = Arc::new(move |event: Event| {
+        let sink: Arc<dyn MessageSink> = Arc::new(move |event: Message| {
             also.iter().for_each(|sink| sink.emit(event.clone()));
             let mut app = shown.lock().unwrap();
             let now = Now { mono: start.elapsed(), wall: chrono::Utc::now() };
@@ -94,7 +94,7 @@ impl Dashboard {
     }
 }
 
-async fn read(setup: sampler::Setup, sink: Arc<dyn Sink>, mut closed: watch::Receiver<bool>) {
+async fn read(setup: sampler::Setup, sink: Arc<dyn MessageSink>, mut closed: watch::Receiver<bool>) {
     let fast = Sampler::connect(setup.clone()).await.unwrap();
     let mut config =
         ListenConfig::new(setup.conninfo.clone(), pgwake::queue::channels(fast.queues())).unwrap();

@@ -9,7 +9,7 @@ use super::light::{self, Running};
 use crate::support::processes::lives;
 use crate::support::{DEADLINE, connect, copied, reaper_pid, wait_until};
 use pgwake::demo::{Demo, DemoOptions, Options, Server};
-use pgwake::model::{Event, Fault, Listen, Sink};
+use pgwake::model::{Fault, Listen, Message, MessageSink};
 use pgwake::postgres::{ListenConfig, Listener};
 use tokio_postgres::Client;
 
@@ -75,8 +75,8 @@ async fn jobs_and_messages_flow_and_every_worker_takes_part() {
 async fn killed_listeners_come_back_as_new_sessions_and_say_what_happened() {
     let notes: Arc<Mutex<Vec<String>>> = Arc::default();
     let told = notes.clone();
-    let sink: Arc<dyn Sink> = Arc::new(move |event: Event| {
-        if let Event::Note(note) = event {
+    let sink: Arc<dyn MessageSink> = Arc::new(move |event: Message| {
+        if let Message::Note(note) = event {
             told.lock().unwrap().push(note.text);
         }
     });
@@ -204,13 +204,13 @@ async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
     wait_until("the queue drains", DEADLINE, async || (number(&client, open).await == 0).then_some(()))
         .await;
     screen.ticks_only(Fault::PauseProducers, 2).await;
-    let heard: Arc<Mutex<Vec<Event>>> = Arc::default();
+    let heard: Arc<Mutex<Vec<Message>>> = Arc::default();
     let ear = heard.clone();
-    let sink = Arc::new(move |event: Event| ear.lock().unwrap().push(event));
+    let sink = Arc::new(move |event: Message| ear.lock().unwrap().push(event));
     let config = ListenConfig::new(demo.conninfo().clone(), vec!["pgwake_work".into()]).unwrap();
     let _listener = Listener::start(config, sink);
     wait_until("we listen", DEADLINE, async || {
-        heard.lock().unwrap().iter().any(|e| matches!(e, Event::Listen(Listen::Up { .. }))).then_some(())
+        heard.lock().unwrap().iter().any(|e| matches!(e, Message::Listen(Listen::Up { .. }))).then_some(())
     })
     .await;
     let said = demo.inject(Fault::Burst).await.unwrap();
@@ -219,8 +219,12 @@ async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
         (select created_at from pgwake.jobs group by created_at having count(*) = 1000)";
     let done = format!("select count(*) {of_the_burst} and status = 'done' and attempts = 1");
     until_at_least(&client, 1000, "the burst is done", &done).await;
-    let wakes: u64 =
-        heard.lock().unwrap().iter().map(|e| if let Event::Wake(wake) = e { wake.count } else { 0 }).sum();
+    let wakes: u64 = heard
+        .lock()
+        .unwrap()
+        .iter()
+        .map(|e| if let Message::Wake(wake) = e { wake.count } else { 0 })
+        .sum();
     assert_eq!(wakes, 1, "one notification for a thousand jobs");
     screen.ticks_all(Fault::Burst).await;
     demo.inject(Fault::PauseProducers).await.unwrap();

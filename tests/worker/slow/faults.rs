@@ -108,9 +108,12 @@ async fn a_server_outage_counts_as_one_reconnect_and_reruns_no_job() {
     wait_until("two are in hand", DEADLINE, async || (effects.len() == 2).then_some(())).await;
     server.stop_only(Halt::Immediate).unwrap();
     wait_until("it has tried to come back", DEADLINE, async || {
-        use pgwake::model::{Event, Listen};
+        use pgwake::model::{Listen, Message};
         let events = worker.events.lock().unwrap();
-        events.iter().any(|e| matches!(e, Event::Listen(Listen::Retry { attempt: 3.., .. }))).then_some(())
+        events
+            .iter()
+            .any(|e| matches!(e, Message::Listen(Listen::Retry { attempt: 3.., .. })))
+            .then_some(())
     })
     .await;
     gate.notify_waiters();

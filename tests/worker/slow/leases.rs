@@ -15,7 +15,7 @@ use crate::support::queue::{
 use crate::support::{DEADLINE, server, wait_until};
 use crate::work::{Bench, Do, Effects, Running, SHORT_LEASE, gated, settings};
 use pgwake::config;
-use pgwake::model::{Event, JobAction, JobMatch, JobQuery, JobState, WorkerEvent};
+use pgwake::model::{JobAction, JobMatch, JobQuery, JobState, Message, WorkerEvent};
 use pgwake::postgres::{Conninfo, Options, Session};
 use pgwake::queue::{ClaimRequest, Job, NewJob, Queue};
 use pgwake::worker::{Exec, Setup};
@@ -166,7 +166,7 @@ async fn a_recorded_result_whose_reply_got_lost_is_not_reported_as_lost() {
         let events = worker.events.clone();
         let summary = worker.stop().await;
         assert_eq!((summary.lost, summary.done + summary.failed), (0, 1), "{state}");
-        let lost = |e: &Event| matches!(e, Event::Worker(WorkerEvent::Lost { .. }));
+        let lost = |e: &Message| matches!(e, Message::Worker(WorkerEvent::Lost { .. }));
         assert!(!events.lock().unwrap().iter().any(lost), "{state}");
     }
 }

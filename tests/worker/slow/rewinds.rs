@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use pgwake::config::WorkerSettings;
 use pgwake::demo::{Server, Standby};
-use pgwake::model::{Event, JobAction, WorkerEvent};
+use pgwake::model::{JobAction, Message, WorkerEvent};
 use pgwake::queue::{ClaimRequest, Job};
 use pgwake::sampler::{self, Sampler};
 use pgwake::worker::Setup;
@@ -16,9 +16,9 @@ use crate::support::queue::{LONG, act, key, open, open_profile, patient, run, se
 use crate::support::{DEADLINE, connect, premigrated, server, wait_until};
 use crate::work::{Bench, Do, Effects, Running, profile, settings};
 
-async fn until_note(events: &Mutex<Vec<Event>>, words: &str) {
+async fn until_note(events: &Mutex<Vec<Message>>, words: &str) {
     wait_until(words, DEADLINE, async || {
-        let is_it = |event: &Event| matches!(event, Event::Note(note) if note.text.contains(words));
+        let is_it = |event: &Message| matches!(event, Message::Note(note) if note.text.contains(words));
         events.lock().unwrap().iter().any(is_it).then_some(())
     })
     .await;
@@ -96,13 +96,13 @@ async fn a_failover_is_an_event_and_an_open_dialog_does_not_reach_the_job_with_t
     let before = session(&bench.db).await;
     let seen = shown(&before, &open(&before, "jobs").await, "1").await;
 
-    let events: Arc<Mutex<Vec<Event>>> = Arc::default();
+    let events: Arc<Mutex<Vec<Message>>> = Arc::default();
     let sampled = events.clone();
     let sampler = Sampler::connect(patient(bench.db.conninfo())).await.unwrap();
     let ((_interval, intervals), (_stop, stopped)) = (watch::channel(DEADLINE), watch::channel(false));
-    let sink = Arc::new(move |event: Event| sampled.lock().unwrap().push(event));
+    let sink = Arc::new(move |event: Message| sampled.lock().unwrap().push(event));
     tokio::spawn(sampler.run(sink, intervals, stopped));
-    let has_sample = || events.lock().unwrap().iter().any(|event| matches!(event, Event::Sample(_)));
+    let has_sample = || events.lock().unwrap().iter().any(|event| matches!(event, Message::Sample(_)));
     wait_until("a sample", DEADLINE, async || has_sample().then_some(())).await;
     let outbox = Setup { profiles: vec![profile("outbox")], ..bench.setup(settings()) };
     let worker = Running::start(outbox, Effects::default().handler());

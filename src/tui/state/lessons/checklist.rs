@@ -7,8 +7,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::diagnosis::Verdict;
 use crate::model::{
-    BURST, ByType, Effect, Event, Expected, Injection, InjectionStage, LOST_LISTEN, Link, LinkState,
-    Listen, ListenState, Moments, Now, POISON, Reading, Sample, ScanReason, Sign, Step, WorkerRow,
+    BURST, ByType, Effect, Expected, Injection, InjectionStage, LOST_LISTEN, Link, LinkState, Listen,
+    ListenState, Message, Moments, Now, POISON, Reading, Sample, ScanReason, Sign, Step, WorkerRow,
 };
 use crate::tui::state::setup::Setup;
 use crate::tui::state::world::{QueueState, World};
@@ -106,15 +106,19 @@ impl Checklist {
     }
 
     /// Remembers the evidence in an event, because the next sample won't have it.
-    pub(in crate::tui::state) fn note(&mut self, event: &Event, world: &World) {
+    pub(in crate::tui::state) fn note(&mut self, event: &Message, world: &World) {
         match event {
-            Event::Link(Link::Down(_)) | Event::Listen(Listen::Down { .. }) => {
+            Message::Link(Link::Down(_)) | Message::Listen(Listen::Down { .. }) => {
                 self.saw(Sign::OwnSessionLost)
             }
-            Event::Listen(Listen::Up { again: true, .. }) => self.saw(Sign::OwnSessionsBack),
-            Event::Note(note) if note.text.contains(LOST_LISTEN) => self.saw(Sign::WorkerStoppedListening),
-            Event::Moments(moments) if moments.queue == self.injection.queue() => self.note_steps(moments),
-            Event::Wake(wake) => {
+            Message::Listen(Listen::Up { again: true, .. }) => self.saw(Sign::OwnSessionsBack),
+            Message::Note(note) if note.text.contains(LOST_LISTEN) => {
+                self.saw(Sign::WorkerStoppedListening)
+            }
+            Message::Moments(moments) if moments.queue == self.injection.queue() => {
+                self.note_steps(moments)
+            }
+            Message::Wake(wake) => {
                 let queues = world.server.iter().flat_map(|server| &server.queues);
                 let mut ours = queues.filter(|queue| queue.name == self.injection.queue());
                 if ours.any(|queue| queue.all_channels().any(|channel| channel == wake.channel)) {

@@ -1,15 +1,15 @@
 //! The state of the demo's guide: the checklist of a lesson or a fault.
 
 use super::checklist::Checklist;
-use crate::model::{Event, Guide, Injection, InjectionStage, Intent, Now};
+use crate::model::{Guide, Injection, InjectionStage, Intent, Message, Now};
 use crate::tui::state::{App, Screen, notice};
 
 /// Lets the checklist of a fault see an event.
-pub(in crate::tui::state) fn note_evidence(app: &mut App, event: &Event, now: Now) {
+pub(in crate::tui::state) fn note_evidence(app: &mut App, event: &Message, now: Now) {
     if let Some(checklist) = &mut app.checklist {
         checklist.note(event, &app.world);
         // No sample arrives while the server is down.
-        if matches!(event, Event::Link(_) | Event::Listen(_)) {
+        if matches!(event, Message::Link(_) | Message::Listen(_)) {
             follow_fault(app, now);
         }
     }

@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use super::repeats::{AlertLine, ReconnectLine, count_reconnects, count_repeats};
 use crate::diagnosis::{Change, Level, Problem, Story, find, is_server_wide};
 use crate::export::{event_text, found_text};
-use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, Server, WorkerEvent};
+use crate::model::{ActionEvent, BudgetState, Link, Listen, Message, Now, ScanReason, Server, WorkerEvent};
 use crate::text::count;
 
 const KEEP: usize = 1000;
@@ -297,18 +297,18 @@ impl Log {
         self.add(now, tone, text(1, jobs), Some(Fold { key, jobs }));
     }
 
-    pub fn record(&mut self, event: &Event, now: Now) {
+    pub fn record(&mut self, event: &Message, now: Now) {
         let is_routine = match event {
-            Event::Link(Link::Up(server)) => {
+            Message::Link(Link::Up(server)) => {
                 self.name_queues(server);
                 !std::mem::take(&mut self.has_lost_link)
             }
-            Event::Link(_) => {
+            Message::Link(_) => {
                 self.has_lost_link = true;
                 false
             }
-            Event::Listen(Listen::Up { again: false, .. } | Listen::Off)
-            | Event::Worker(WorkerEvent::Drained { .. } | WorkerEvent::Pruned { .. }) => true,
+            Message::Listen(Listen::Up { again: false, .. } | Listen::Off)
+            | Message::Worker(WorkerEvent::Drained { .. } | WorkerEvent::Pruned { .. }) => true,
             _ => false,
         };
         let seq = self.next;
@@ -318,11 +318,11 @@ impl Log {
         }
     }
 
-    fn add_event(&mut self, event: &Event, now: Now) {
+    fn add_event(&mut self, event: &Message, now: Now) {
         match event {
-            Event::Action(action) => return self.record_action(action, now),
-            Event::Wake(_) => self.has_heard_wake_up = true,
-            Event::Worker(WorkerEvent::Drained { queue, reason, jobs }) if *jobs > 0 => {
+            Message::Action(action) => return self.record_action(action, now),
+            Message::Wake(_) => self.has_heard_wake_up = true,
+            Message::Worker(WorkerEvent::Drained { queue, reason, jobs }) if *jobs > 0 => {
                 let has_missed = *reason == ScanReason::Fallback && self.has_heard_wake_up;
                 let tone = if has_missed { Tone::Warn } else { Tone::Good };
                 let key = format!("drained {queue} {}", reason.word());
@@ -334,19 +334,19 @@ impl Log {
         let Some(text) = event_text(event) else { return };
         let tone = tone(event);
         let key = match event {
-            Event::Link(Link::Retry { loss, .. }) => format!("connect {loss}"),
-            Event::Listen(Listen::Retry { loss, .. }) => format!("listen {loss}"),
-            Event::Worker(WorkerEvent::Budget { state, .. }) => format!("budget {state:?}"),
-            Event::Wake(wake) => format!("long payload {}", wake.channel),
-            Event::Note(_)
-            | Event::Worker(
+            Message::Link(Link::Retry { loss, .. }) => format!("connect {loss}"),
+            Message::Listen(Listen::Retry { loss, .. }) => format!("listen {loss}"),
+            Message::Worker(WorkerEvent::Budget { state, .. }) => format!("budget {state:?}"),
+            Message::Wake(wake) => format!("long payload {}", wake.channel),
+            Message::Note(_)
+            | Message::Worker(
                 WorkerEvent::Claim { .. }
                 | WorkerEvent::ClaimFailed { .. }
                 | WorkerEvent::PruneFailed { .. },
             ) => text.clone(),
             _ => {
                 self.push(now, tone, text);
-                if let (Event::Worker(WorkerEvent::Lost { queue, id, .. }), Some(line)) =
+                if let (Message::Worker(WorkerEvent::Lost { queue, id, .. }), Some(line)) =
                     (event, self.lines.back_mut())
                 {
                     line.job = Some((queue.clone(), id.clone()));
@@ -402,21 +402,21 @@ pub(in crate::tui::state) fn refusal_text(action: &str, why: &str) -> String {
     format!("can't {action}: {why}")
 }
 
-fn tone(event: &Event) -> Tone {
+fn tone(event: &Message) -> Tone {
     match event {
-        Event::Link(Link::Up(_)) | Event::Listen(Listen::Up { again: false, .. }) => Tone::Good,
-        Event::Listen(Listen::Up { .. }) | Event::Worker(WorkerEvent::Recovered(_)) => Tone::Back,
-        Event::Listen(Listen::Deaf { .. }) => Tone::Warn,
-        Event::Listen(Listen::Off) => Tone::Info,
-        Event::Link(_) | Event::Listen(_) => Tone::Bad,
-        Event::Worker(WorkerEvent::ClaimFailed { .. } | WorkerEvent::Stopped { trouble: Some(_), .. }) => {
-            Tone::Bad
-        }
-        Event::Worker(WorkerEvent::Started { .. } | WorkerEvent::Stopped { .. }) => Tone::Action,
-        Event::Worker(
+        Message::Link(Link::Up(_)) | Message::Listen(Listen::Up { again: false, .. }) => Tone::Good,
+        Message::Listen(Listen::Up { .. }) | Message::Worker(WorkerEvent::Recovered(_)) => Tone::Back,
+        Message::Listen(Listen::Deaf { .. }) => Tone::Warn,
+        Message::Listen(Listen::Off) => Tone::Info,
+        Message::Link(_) | Message::Listen(_) => Tone::Bad,
+        Message::Worker(
+            WorkerEvent::ClaimFailed { .. } | WorkerEvent::Stopped { trouble: Some(_), .. },
+        ) => Tone::Bad,
+        Message::Worker(WorkerEvent::Started { .. } | WorkerEvent::Stopped { .. }) => Tone::Action,
+        Message::Worker(
             WorkerEvent::Pruned { .. } | WorkerEvent::Budget { state: BudgetState::Open, .. },
         ) => Tone::Info,
-        Event::Note(note) if !note.warn => Tone::Info,
+        Message::Note(note) if !note.warn => Tone::Info,
         _ => Tone::Warn,
     }
 }
@@ -430,8 +430,8 @@ mod tests {
         Now { mono: Duration::from_secs(s), wall: DateTime::UNIX_EPOCH + Duration::from_secs(s) }
     }
 
-    fn drained(jobs: u64) -> Event {
-        Event::Worker(WorkerEvent::Drained { queue: "jobs".into(), reason: ScanReason::Notify, jobs })
+    fn drained(jobs: u64) -> Message {
+        Message::Worker(WorkerEvent::Drained { queue: "jobs".into(), reason: ScanReason::Notify, jobs })
     }
 
     #[test]
@@ -451,10 +451,10 @@ mod tests {
     fn lost_connections_are_logged_with_sqlstate_and_duration() {
         let mut log = Log::default();
         let loss = ErrorDetails::new(Some("57P01"), "terminating connection");
-        log.record(&Event::Listen(Listen::Down { loss, up_ms: 7_980_000 }), now(1));
+        log.record(&Message::Listen(Listen::Down { loss, up_ms: 7_980_000 }), now(1));
         let phases = Phases { connected_ms: 500, listening_ms: 800 };
         let up = Listen::Up { pid: 7, channels: vec!["c".into()], phases, again: true };
-        log.record(&Event::Listen(up), now(2));
+        log.record(&Message::Listen(up), now(2));
         assert_eq!(log.get(1).unwrap().text, "listener lost after 2h13m: 57P01 terminating connection");
         assert_eq!(log.get(0).unwrap().text, "listening again on c, 0.8s after the loss");
         assert_eq!(log.get(0).unwrap().tone, Tone::Back);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::history::SPAN;
 use super::time::Past;
-use crate::model::{ClaimOutcome, Event, Link, Listen, Now, Stamped, TableEvent, WorkerEvent};
+use crate::model::{ClaimOutcome, Link, Listen, Message, Now, Stamped, TableEvent, WorkerEvent};
 
 /// Events that are kept. Wake-ups take one per second and channel.
 const KEEP: usize = 10_000;
@@ -15,31 +15,32 @@ const KEEP: usize = 10_000;
 pub(in crate::tui::state) struct Journal {
     events: VecDeque<Stamped>,
     /// The newest of the forgotten events that describe a state, such as the connection's.
-    states: Vec<Event>,
+    states: Vec<Message>,
     /// The time of the last event that was forgotten.
     complete_from_ms: u64,
 }
 
 impl Journal {
-    pub(in crate::tui::state) fn keep(&mut self, event: &Event, now: Now) {
+    pub(in crate::tui::state) fn keep(&mut self, event: &Message, now: Now) {
         let mono_ms = u64::try_from(now.mono.as_millis()).unwrap_or(u64::MAX);
         match event {
-            Event::Sample(_)
-            | Event::Backlog(_)
-            | Event::Jobs(_)
-            | Event::Job(_)
-            | Event::Table(TableEvent::Payloads(_))
-            | Event::Moments(_) => {
+            Message::Sample(_)
+            | Message::Backlog(_)
+            | Message::Jobs(_)
+            | Message::Job(_)
+            | Message::Table(TableEvent::Payloads(_))
+            | Message::Moments(_) => {
                 return;
             }
-            Event::Worker(WorkerEvent::Claim {
-                outcome: ClaimOutcome::Got | ClaimOutcome::Empty, ..
+            Message::Worker(WorkerEvent::Claim {
+                outcome: ClaimOutcome::Got | ClaimOutcome::Empty,
+                ..
             }) => return,
-            Event::Wake(new) => {
+            Message::Wake(new) => {
                 let same_second =
                     self.events.iter_mut().rev().take_while(|old| old.mono_ms + 1_000 > mono_ms);
                 for old in same_second {
-                    if let Event::Wake(old) = &mut old.event
+                    if let Message::Wake(old) = &mut old.event
                         && old.channel == new.channel
                     {
                         old.count += new.count;
@@ -66,10 +67,10 @@ impl Journal {
 }
 
 /// Events with the same result replace each other.
-fn state_of(event: &Event) -> Option<&'static str> {
+fn state_of(event: &Message) -> Option<&'static str> {
     match event {
-        Event::Link(Link::Up(_)) => Some("server"),
-        Event::Listen(Listen::Up { .. } | Listen::Down { .. } | Listen::Deaf { .. } | Listen::Off) => {
+        Message::Link(Link::Up(_)) => Some("server"),
+        Message::Listen(Listen::Up { .. } | Listen::Down { .. } | Listen::Deaf { .. } | Listen::Off) => {
             Some("listener")
         }
         _ => None,

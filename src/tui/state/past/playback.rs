@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Event, Now, Stamped};
+use crate::model::{Message, Now, Stamped};
 use crate::tui::state::{App, Msg, Setup, update};
 
 /// Position and speed of a replay, for the status line.
@@ -104,5 +104,5 @@ fn mono(event: &Stamped) -> Duration {
 }
 
 fn is_sample(event: &Stamped) -> bool {
-    matches!(event.event, Event::Sample(_))
+    matches!(event.event, Message::Sample(_))
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::history::{History, Scratch, trim_lists};
 use crate::config::keys::Action;
 use crate::diagnosis::QueueAlerts;
-use crate::model::{Backlog, Embedded, Event, LinkState, ListenState, Now, Sample, Stamped};
+use crate::model::{Backlog, Embedded, LinkState, ListenState, Message, Now, Sample, Stamped};
 use crate::tui::state::{App, World, arrange_lists, notice};
 
 const STRIDE: Duration = Duration::from_secs(60);
@@ -77,14 +77,14 @@ impl Past {
                 return Some(Stamped {
                     mono_ms: millis(at),
                     wall,
-                    event: Event::Backlog(Box::new(backlog)),
+                    event: Message::Backlog(Box::new(backlog)),
                 });
             }
             let (SavedSample { mut sample, .. }, _, wall) = history.at(at)?;
             // Samples that were thinned out must not look like samples that never came.
             let gap = history.after(at).map_or(0, |next| millis(next - at));
             sample.cost.effective_ms = sample.cost.effective_ms.max(gap.min(sample.cost.effective_ms * 6));
-            Some(Stamped { mono_ms: millis(at), wall, event: Event::Sample(Box::new(sample)) })
+            Some(Stamped { mono_ms: millis(at), wall, event: Message::Sample(Box::new(sample)) })
         })
     }
 

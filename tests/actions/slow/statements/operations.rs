@@ -7,7 +7,7 @@ use crate::support::notifications::Ears;
 use crate::support::queue::{
     LONG, OVER, ask, claim, claim_one, conninfo, fill, key, migrated, number, run, with_queue,
 };
-use pgwake::model::{ActionEvent, Event, JobAction, JobMatch, Operation, Preview, Which};
+use pgwake::model::{ActionEvent, JobAction, JobMatch, Message, Operation, Preview, Which};
 use pgwake::operations::Operator;
 use pgwake::queue::profile::builtin;
 
@@ -15,8 +15,8 @@ use pgwake::queue::profile::builtin;
 fn operator(db: &Db) -> (Operator, Arc<Mutex<Vec<ActionEvent>>>) {
     let events = Arc::new(Mutex::new(Vec::new()));
     let heard = events.clone();
-    let sink = Arc::new(move |event: Event| {
-        if let Event::Action(event) = event {
+    let sink = Arc::new(move |event: Message| {
+        if let Message::Action(event) = event {
             heard.lock().unwrap().push(event);
         }
     });

@@ -162,7 +162,7 @@ fn now(second: u64) -> Now {
     Now { mono: Duration::from_secs(second), wall: wall + chrono::TimeDelta::seconds(second as i64) }
 }
 
-fn tell(app: &mut App, second: u64, event: Event) {
+fn tell(app: &mut App, second: u64, event: Message) {
     update(app, Msg::Event(Box::new(event)), now(second));
 }
 
@@ -220,19 +220,19 @@ async fn control_characters_in_rows_never_reach_the_terminal() {
             .unwrap();
 
         let mut app = App::new(AppSetup::new("shop@db-1:5432/orders"));
-        tell(&mut app, 1, Event::Link(Link::Up(Box::new(sampler.server().clone()))));
+        tell(&mut app, 1, Message::Link(Link::Up(Box::new(sampler.server().clone()))));
         for second in 2..4 {
             for sample in sampler.sample().await.unwrap() {
-                tell(&mut app, second, Event::Sample(Box::new(sample)));
+                tell(&mut app, second, Message::Sample(Box::new(sample)));
             }
         }
         for backlog in slow.pass().await.unwrap() {
-            tell(&mut app, 4, Event::Backlog(Box::new(backlog)));
+            tell(&mut app, 4, Message::Backlog(Box::new(backlog)));
         }
         let loss = refusal(&session, &text()).await;
-        tell(&mut app, 5, Event::Listen(Listen::Down { loss: loss.clone(), up_ms: 9 }));
+        tell(&mut app, 5, Message::Listen(Listen::Down { loss: loss.clone(), up_ms: 9 }));
         let failed = WorkerEvent::ClaimFailed { queue: "jobs".into(), loss };
-        tell(&mut app, 5, Event::Worker(failed));
+        tell(&mut app, 5, Message::Worker(failed));
         for keys in LOOKS {
             let mut app = app.clone();
             for key in *keys {

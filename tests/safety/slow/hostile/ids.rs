@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::shop::{Shape, Shop, figure, shop, unknown};
 use crate::support::queue::{LONG, OVER, act, act_on_all, ask, claim, key, number, release_expired, shown};
-use pgwake::model::{Event, Intent, JobAction, JobMatch};
+use pgwake::model::{Intent, JobAction, JobMatch, Message};
 use pgwake::queue::{ClaimRequest, Failure, Giveback};
 
 /// The number of running jobs.
@@ -303,7 +303,7 @@ async fn a_view_can_be_watched_but_writes_are_refused() {
     }
     let mut slow = shop::slow(shop.db.conninfo(), shop::profile_of(&profile));
     match slow.answer(&Intent::Job { queue: "shop".into(), id: "1".into(), payload: true }).await {
-        Some(Event::Job(job)) => assert!(job.found.current().is_some_and(Option::is_some), "{job:?}"),
+        Some(Message::Job(job)) => assert!(job.found.current().is_some_and(Option::is_some), "{job:?}"),
         other => panic!("{other:?}"),
     }
 }

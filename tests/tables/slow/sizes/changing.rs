@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pgwake::config::keys::Key;
-use pgwake::model::{Event, JobState, Link, Now, Quality, Reading, Sample};
+use pgwake::model::{JobState, Link, Message, Now, Quality, Reading, Sample};
 use pgwake::postgres::Error;
 use pgwake::queue::profile::{Profile, builtin};
 use pgwake::sampler::{Sampler, Setup};
@@ -173,8 +173,8 @@ impl Watcher {
 
     fn screen(&mut self, sample: &Sample) -> Vec<String> {
         let now = Now { mono: Duration::from_secs(sample.pass), wall: sample.taken_at };
-        let link = Event::Link(Link::Up(Box::new(self.sampler.server().clone())));
-        for event in [link, Event::Sample(Box::new(sample.clone()))] {
+        let link = Message::Link(Link::Up(Box::new(self.sampler.server().clone())));
+        for event in [link, Message::Sample(Box::new(sample.clone()))] {
             update(&mut self.app, Msg::Event(Box::new(event)), now);
         }
         // The Overview has the figures, and the Jobs screen has all columns of the types.

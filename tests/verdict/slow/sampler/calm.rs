@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pgwake::model::{Event, Sample, Sink};
+use pgwake::model::{Message, MessageSink, Sample};
 use pgwake::queue::profile::Profile;
 use pgwake::sampler::{Sampler, Setup};
 use tokio::sync::{mpsc, watch};
@@ -25,9 +25,9 @@ analyze jobs";
 
 struct Samples(mpsc::UnboundedSender<Sample>);
 
-impl Sink for Samples {
-    fn emit(&self, event: Event) {
-        if let Event::Sample(sample) = event {
+impl MessageSink for Samples {
+    fn emit(&self, event: Message) {
+        if let Message::Sample(sample) = event {
             let _ = self.0.send(*sample);
         }
     }

@@ -51,10 +51,10 @@ impl Look {
         let now = Now { mono: Duration::from_secs(1), wall: chrono::Utc::now() };
         let mut app = App::new(Screen::new("here"));
         let mut send = |event| drop(update(&mut app, Msg::Event(Box::new(event)), now));
-        send(Event::Link(Link::Up(Box::new(self.server.clone()))));
-        send(Event::Sample(Box::new(self.samples[0].clone())));
+        send(Message::Link(Link::Up(Box::new(self.server.clone()))));
+        send(Message::Sample(Box::new(self.samples[0].clone())));
         for b in &self.backlogs {
-            send(Event::Backlog(Box::new(b.clone())));
+            send(Message::Backlog(Box::new(b.clone())));
         }
         update(&mut app, Msg::Resize(180, 40), now);
         for c in keys.chars() {
@@ -440,7 +440,7 @@ async fn unclaimable_rows_and_triggers_that_send_the_row_are_reported() {
 }
 
 fn operator(conninfo: pgwake::postgres::Conninfo) -> Operator {
-    Operator::new(conninfo, Vec::new(), None, "a test".into(), None, Arc::new(|_: Event| {}))
+    Operator::new(conninfo, Vec::new(), None, "a test".into(), None, Arc::new(|_: Message| {}))
 }
 
 async fn end(operator: &mut Operator, how: Ending, seen: &Session) -> Ended {

@@ -75,13 +75,13 @@ async fn jobs(slow: &mut SlowSampler, key: Option<String>) -> Vec<JobRow> {
 
 async fn jobs_that_match(slow: &mut SlowSampler, query: JobQuery) -> Vec<JobRow> {
     let ask = Intent::Jobs { queue: "jobs".into(), query };
-    let Some(Event::Jobs(list)) = slow.answer(&ask).await else { panic!("no list") };
+    let Some(Message::Jobs(list)) = slow.answer(&ask).await else { panic!("no list") };
     list.jobs.current().expect("jobs").clone()
 }
 
 async fn job(slow: &mut SlowSampler, id: &str, payload: bool) -> JobDetail {
     let ask = Intent::Job { queue: "jobs".into(), id: id.to_owned(), payload };
-    let Some(Event::Job(detail)) = slow.answer(&ask).await else { panic!("no job") };
+    let Some(Message::Job(detail)) = slow.answer(&ask).await else { panic!("no job") };
     *detail
 }
 
@@ -173,7 +173,7 @@ async fn a_payload_is_read_up_to_four_thousand_characters_and_only_on_demand() {
     assert_eq!(payload.text.as_ref().unwrap().chars().count(), 4096);
     assert!(payload.length.unwrap() > 3_000_000);
     // Recordings never contain the payload.
-    let json = serde_json::to_string(&Event::Job(Box::new(shown.clone()))).unwrap();
+    let json = serde_json::to_string(&Message::Job(Box::new(shown.clone()))).unwrap();
     assert!(json.len() < 2_000, "{} bytes", json.len());
 }
 
@@ -184,7 +184,7 @@ async fn a_missing_job_an_invalid_id_and_an_unknown_queue_are_reported() {
     assert_eq!(job(&mut slow, "4711", false).await.found.current(), Some(&None));
     assert!(job(&mut slow, "no number", false).await.found.trouble().is_some());
     let odd = Intent::Jobs { queue: "nowhere".into(), query: JobQuery::default() };
-    let Some(Event::Jobs(list)) = slow.answer(&odd).await else { panic!("no answer") };
+    let Some(Message::Jobs(list)) = slow.answer(&odd).await else { panic!("no answer") };
     assert_eq!(list.jobs.trouble(), Some(&Trouble::Missing));
     assert!(slow.answer(&Intent::Quit).await.is_none());
 }
@@ -206,7 +206,7 @@ async fn a_type_that_changes_is_counted_again_between_full_passes() {
     run(&client, SOME).await;
     let (events, _asks, stop, sampling) = start(&db);
     let count = async |jobs: u64| loop {
-        if let Event::Backlog(b) = events.next().await
+        if let Message::Backlog(b) = events.next().await
             && of(&b.ready, "invoice").is_some_and(|t| t.jobs == jobs)
         {
             break *b;
@@ -232,7 +232,7 @@ async fn causes_of_jobs_that_were_retried_are_gone_before_the_next_full_pass() {
     run(&client, failed).await;
     let (events, _asks, stop, sampling) = start(&db);
     let explained = async |jobs: u64| loop {
-        if let Event::Backlog(b) = events.next().await
+        if let Message::Backlog(b) = events.next().await
             && b.causes.value().is_some_and(|causes| causes.seen == jobs)
         {
             break;
@@ -258,20 +258,20 @@ async fn the_slow_sampler_answers_requests_reconnects_and_stops_when_asked() {
     setup.sampling.slow_interval = Duration::from_millis(300);
     let sampling = tokio::spawn(SlowSampler::new(setup).run(events.clone(), intents, stopped));
     let next = || async { tokio::time::timeout(DEADLINE, events.next()).await.expect("an event in time") };
-    assert!(matches!(next().await, Event::Backlog(_)));
+    assert!(matches!(next().await, Message::Backlog(_)));
     let kill = "select pg_terminate_backend(pid) from pg_stat_activity
                 where datname = current_database() and pid <> pg_backend_pid()";
     run(&db.connect().await, kill).await;
     asks.send(Intent::Job { queue: "jobs".into(), id: "1".into(), payload: false }).await.unwrap();
     let found = loop {
-        if let Event::Job(detail) = next().await {
+        if let Message::Job(detail) = next().await {
             break detail;
         }
     };
     assert_eq!(found.id, "1");
     // Backlog figures arrive again once the sampler has reconnected.
     loop {
-        if let Event::Backlog(b) = next().await
+        if let Message::Backlog(b) = next().await
             && b.ready.is_current()
         {
             break;

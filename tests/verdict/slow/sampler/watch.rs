@@ -7,7 +7,7 @@ use pgwake::config::keys::Key;
 use pgwake::demo::{Options, Server};
 use pgwake::diagnosis::{self, Verdict, find};
 use pgwake::export;
-use pgwake::model::{Event, Link, Now, Sample};
+use pgwake::model::{Link, Message, Now, Sample};
 use pgwake::sampler::{Sampler, Setup};
 use pgwake::tui::state::{App, Msg, Setup as Screen, update};
 use pgwake::tui::{Theme, draw};
@@ -63,7 +63,7 @@ impl Watch {
             now: Now { mono: Duration::ZERO, wall: chrono::Utc::now() },
             sample: Sample::default(),
         };
-        watch.send(Msg::Event(Box::new(Event::Link(Link::Up(Box::new(watch.sampler.server().clone()))))));
+        watch.send(Msg::Event(Box::new(Message::Link(Link::Up(Box::new(watch.sampler.server().clone()))))));
         watch.pass().await;
         watch
     }
@@ -76,7 +76,7 @@ impl Watch {
         self.sample = Box::pin(self.sampler.sample()).await.unwrap().swap_remove(0);
         self.now = Now { mono: self.began.elapsed(), wall: chrono::Utc::now() };
         drop(self.tracker.observe(&self.sample, None));
-        self.send(Msg::Event(Box::new(Event::Sample(Box::new(self.sample.clone())))));
+        self.send(Msg::Event(Box::new(Message::Sample(Box::new(self.sample.clone())))));
     }
 
     /// Samples until the queue's JSON shows something, and returns it.
