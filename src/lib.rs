@@ -34,48 +34,72 @@
 //! ```
 //!
 //! `examples/embed.rs` is a whole service, which also stops in order.
+//!
+//! With `default-features = false`, the crate is the worker alone, without the dashboard and the commands.
 
 #![deny(clippy::print_stderr)]
+#![cfg_attr(not(feature = "internals"), deny(missing_docs, unnameable_types))]
+// The worker alone needs only a part of the modules that it shares with the program.
+#![cfg_attr(not(feature = "program"), allow(dead_code, unused_imports, unused_macros))]
 
-// An embedder needs a few types from each of these. Their other items are `#[doc(hidden)]`.
 pub mod config;
 pub mod model;
 pub mod postgres;
 pub mod queue;
-
-// Other programs can embed the worker, so it's documented in full: this module, and the types with this lint.
-#[warn(missing_docs)]
 pub mod worker;
 
-// These are public for the binary and the tests.
+// It has `main`, for the binary.
+#[cfg(feature = "program")]
 #[doc(hidden)]
 pub mod cli;
-#[doc(hidden)]
+
+#[cfg(feature = "program")]
+mod estimate;
+#[cfg(feature = "program")]
+mod search;
+
+// Only the tests and the benchmarks can reach these.
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod demo;
+#[cfg(feature = "internals")]
 pub mod demo;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod diagnosis;
+#[cfg(feature = "internals")]
 pub mod diagnosis;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod doctor;
+#[cfg(feature = "internals")]
 pub mod doctor;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod export;
+#[cfg(feature = "internals")]
 pub mod export;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod operations;
+#[cfg(feature = "internals")]
 pub mod operations;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod recording;
+#[cfg(feature = "internals")]
 pub mod recording;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod sampler;
+#[cfg(feature = "internals")]
 pub mod sampler;
-#[doc(hidden)]
+#[cfg(not(feature = "internals"))]
+mod text;
+#[cfg(feature = "internals")]
 pub mod text;
-#[doc(hidden)]
+#[cfg(all(feature = "program", not(feature = "internals")))]
+mod tui;
+#[cfg(feature = "internals")]
 pub mod tui;
 
 // Compiles the manual's example.
 #[cfg(doctest)]
 #[doc = include_str!("../docs/embedding.md")]
 struct Embedding;
-
-mod estimate;
-mod search;
 
 #[cfg(test)]
 extern crate self as pgwake;

@@ -3,6 +3,8 @@
 use std::ffi::OsString;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+
 use super::logging::Writer;
 use super::options::settings;
 use super::shell_line::words_of;
@@ -11,7 +13,7 @@ use crate::config::{HandlerKind, Handling, WorkerSettings};
 use crate::model::FoundHandler;
 use crate::queue;
 use crate::text::{clean, fit, width};
-use crate::worker::{Exec, ExecError, Handler, HandlerError, Practice};
+use crate::worker::{AnyHandler, Exec, ExecError, HandlerError, Practice};
 
 /// Maximum width of an error message in the log, in cells. The queue table stores more of the message.
 const MAX_ERROR_WIDTH: usize = 200;
@@ -143,13 +145,12 @@ fn exec_handler(
     Ok(exec.deadline(job_timeout.or(file.job_timeout)))
 }
 
-impl Handler for JobHandler {
+impl JobHandler {
     async fn handle(&self, job: queue::Job) -> Result<(), HandlerError> {
         let (queue, id, attempts) = (job.queue.clone(), job.id.clone(), job.attempt.zip(job.max_attempts));
         let result = match &self.work {
-            Work::Practice(practice) => practice.handle(job).await,
-            // Its future is large, and other jobs needn't carry it.
-            Work::Exec(exec) => Box::pin(exec.handle(job)).await,
+            Work::Practice(practice) => crate::worker::Handler::handle(practice, job).await,
+            Work::Exec(exec) => exec.start(job).await,
         };
         if let (Some(log), Err(error)) = (&self.log, &result) {
             let name = format!("{queue}: job {}", clean(&id));
@@ -160,6 +161,12 @@ impl Handler for JobHandler {
             log.log(format!("{name} {what}: {why}"));
         }
         result
+    }
+}
+
+impl AnyHandler for JobHandler {
+    fn start(&self, job: queue::Job) -> BoxFuture<'_, Result<(), HandlerError>> {
+        Box::pin(self.handle(job))
     }
 
     fn types(&self) -> &[String] {
@@ -174,13 +181,14 @@ impl Handler for JobHandler {
         self.exec().is_some()
     }
 
-    fn command_deadline(&self) -> Option<Duration> {
-        self.exec()?.command_deadline()
+    fn time_limit(&self) -> Option<Duration> {
+        self.exec()?.time_limit()
     }
 
-    async fn wait_for_leftovers(&self) {
-        if let Some(exec) = self.exec() {
-            exec.wait_for_leftovers().await;
+    fn wait_for_leftovers(&self) -> BoxFuture<'_, ()> {
+        match self.exec() {
+            Some(exec) => exec.wait_for_leftovers(),
+            None => Box::pin(std::future::ready(())),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The command line. Each command has one file, which wires together modules from the lower layers.
 
-pub mod args;
+mod args;
 mod config;
 mod dashboard;
 mod demo;
@@ -35,19 +35,24 @@ use clap::error::ErrorKind;
 
 use crate::diagnosis::Level;
 use crate::diagnosis::check::line;
-use args::with_usable_options;
-pub use args::{Cli, Command, Connect, one_line};
+use args::{Connect, with_usable_options};
 use demo::drill;
-pub use failure::{Failure, Outcome};
+use failure::{Failure, Outcome};
 use logging::print_err;
 use manual::{completions, man, runbook};
 use opening::{connect_sampler, open_queues, open_queues_to_change, open_sampler};
 use options::{Options, database_url, known_profiles, load_profile, settings, trust};
 use output::{print, print_to_reader, print_warnings};
 use runtime::{block_on, run_to_end, runtime};
-pub use screen::{event_loop, screenshot};
+#[cfg(feature = "internals")]
+pub use screen::event_loop;
 use screen::{replay, tour};
 use watch::{check, metrics, status};
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) use {
+    args::{Cli, Command, one_line},
+    screen::screenshot,
+};
 
 pub fn main() -> ExitCode {
     let read = Cli::read(std::env::args_os()).and_then(|cli| match plain_words::as_option(&cli) {

@@ -424,20 +424,18 @@ async fn suggest(connect: &Connect, table: &str) -> Outcome {
     let check =
         format!("pgwake profile check{} FILE", hints::same_database(connect, &conninfo, &conninfo.dbname));
     let shown = clean(table);
-    let shape = queue::read_table_shape(&session, table)
+    let suggestion = queue::suggest_profile(&session, table)
         .await
         .map_err(|e| Failure { line: format!("{shown}: {e}"), ..Failure::failed(e) })?;
-    let Some(shape) = shape else {
+    let Some(suggestion) = suggestion else {
         return Err(Failure::failed(format!(
             "there is no table {shown} in this database; write it as in SQL: schema.table, with \"quotes\" if needed"
         )));
     };
-    let suggestion = shape.suggest();
     print(&suggestion.toml)?;
-    if !suggestion.missing.is_empty() {
+    if let Some(missing) = suggestion.missing {
         return Err(Failure::failed(format!(
-            "{shown}: fill in the missing parts ({}), then run: {check}",
-            suggestion.missing.join("; ")
+            "{shown}: fill in the missing parts ({missing}), then run: {check}"
         )));
     }
     print_err(format_args!("pgwake: check every line, save them in a file, then run: {check}"));

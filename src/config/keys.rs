@@ -148,10 +148,6 @@ pub enum Scope {
     Demo,
     /// Every screen of a replay. These keys win over all others.
     Replay,
-    /// The same as `Sets`.
-    Running,
-    /// The same as `Sets`.
-    Failed,
     /// Lists in which a row is one job: jobs and leases.
     OneJob,
     /// Lists whose rows stand for jobs: problems, types, causes, jobs, leases and workers.
@@ -168,9 +164,7 @@ impl Scope {
             Self::Leases => Some("on Overview, Leases and Workers, and on a list of jobs"),
             Self::Types => Some("on lists of types, causes, jobs and leases"),
             Self::Jobs => Some("on a list of jobs: Enter on a type or cause opens one"),
-            Self::Sets | Self::Running | Self::Failed => {
-                Some("on problems, types, causes, jobs, leases and workers")
-            }
+            Self::Sets => Some("on problems, types, causes, jobs, leases and workers"),
             Self::LongAction => Some("while an action on many jobs runs"),
             Self::OneJob => Some("on lists of jobs and leases"),
             Self::Sessions => Some("on the screen Sessions"),

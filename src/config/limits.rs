@@ -1,5 +1,6 @@
 //! `[limits.QUEUE]` and `[limits.QUEUE.TYPE]` of the configuration file.
 
+use super::limits_table;
 use super::reader::{Mistake, Section};
 use super::settings_table::{show, show_seconds};
 use super::validate::{switch, time, words, zone};
@@ -50,20 +51,6 @@ pub(super) fn to_toml(all: &[Limits]) -> String {
         }
     }
     out
-}
-
-/// A name as a key of TOML, in quotes if it needs them.
-/// `[limits.jobs.mail]`.
-pub(crate) fn limits_table(queue: &str, job_type: Option<&str>) -> String {
-    let path: Vec<String> = ["limits", queue].into_iter().chain(job_type).map(key).collect();
-    format!("[{}]", path.join("."))
-}
-
-fn key(name: &str) -> String {
-    let is_bare =
-        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-');
-    // TOML's own printer may choose a string of several lines, which can't be a key.
-    if is_bare { name.to_owned() } else { serde_json::Value::from(name).to_string() }
 }
 
 pub(super) fn read(section: &Section) -> Result<Vec<Limits>, Mistake> {

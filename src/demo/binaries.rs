@@ -47,10 +47,12 @@ impl Binaries {
             })
     }
 
+    #[cfg(feature = "internals")]
     pub fn major(&self) -> u32 {
         version_key(&self.version).0
     }
 
+    #[cfg(feature = "internals")]
     pub fn version(&self) -> &str {
         &self.version
     }

@@ -32,6 +32,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::task::{JoinError, JoinHandle, spawn_blocking};
 
+#[cfg(feature = "internals")]
 pub use binaries::Binaries;
 pub use error::ServerError;
 pub(crate) use fleet::FleetDemo;

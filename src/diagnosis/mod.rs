@@ -27,7 +27,6 @@ pub(crate) use assessment::untroubled::is_untroubled;
 pub(crate) use assessment::verdicts::Verdicts;
 pub(crate) use findings::is_of_all_databases;
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
-#[doc(hidden)]
 pub use fleet::members::{Fleet, FleetView};
 pub(crate) use rule::culprit::{Culprit, fits_pattern};
 pub use rule::figures;

@@ -119,7 +119,7 @@ struct Checks<'a> {
 
 impl Checks<'_> {
     /// Adds the findings of a check, or an "unknown" with the reason.
-    async fn run<F: Into<Vec<Check>>>(
+    async fn run<F: IntoIterator<Item = Check>>(
         &mut self,
         check: &str,
         findings: impl Future<Output = Result<F, Error>>,
@@ -128,7 +128,7 @@ impl Checks<'_> {
             return self.found.push(Check::unknown(check, "not checked: the session was lost"));
         }
         match timeout(CHECK, findings).await.unwrap_or(Err(Error::Deadline(CHECK))) {
-            Ok(found) => self.found.extend(found.into()),
+            Ok(found) => self.found.extend(found),
             Err(e) => {
                 self.found.push(Check::unknown(check, not_checked(&e)));
                 self.notice_loss(&e).await;
@@ -262,9 +262,12 @@ async fn no_queue(session: &Session) -> Check {
     check.advice("name a table of your own with --table or --profile; to start a new, empty queue, run pgwake migrate")
 }
 
-impl From<Check> for Vec<Check> {
-    fn from(finding: Check) -> Self {
-        vec![finding]
+impl IntoIterator for Check {
+    type Item = Self;
+    type IntoIter = std::iter::Once<Self>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        std::iter::once(self)
     }
 }
 

@@ -9,13 +9,16 @@ macro_rules! text_enum {
 
         #[allow(dead_code, reason = "a private enum may need only some of these")]
         impl $name {
-            pub const ALL: [Self; [$($text),*].len()] = [$(Self::$variant),*];
+            #[cfg_attr(feature = "internals", visibility::make(pub))]
+            pub(crate) const ALL: [Self; [$($text),*].len()] = [$(Self::$variant),*];
 
-            pub fn $word(self) -> &'static str {
+            #[cfg_attr(feature = "internals", visibility::make(pub))]
+            pub(crate) fn $word(self) -> &'static str {
                 match self { $(Self::$variant => $text,)* }
             }
 
-            pub fn from_word(word: &str) -> Option<Self> {
+            #[cfg_attr(feature = "internals", visibility::make(pub))]
+            pub(crate) fn from_word(word: &str) -> Option<Self> {
                 Self::ALL.into_iter().find(|variant| variant.$word() == word)
             }
         }

@@ -77,6 +77,7 @@ pub fn audit_path() -> Option<PathBuf> {
     state_file("releases.log")
 }
 
+#[cfg(feature = "internals")]
 pub fn write_audit(
     path: &Path,
     server: &str,

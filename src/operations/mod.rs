@@ -38,8 +38,10 @@ use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
 use crate::text::clean;
 pub(crate) use audit::LocalAudit;
+#[cfg(feature = "internals")]
+pub use audit::write_audit;
 use audit::{ChangedJobs, Line};
-pub use audit::{audit_path, operator_name, write_audit};
+pub use audit::{audit_path, operator_name};
 use batches::JobsChanged;
 pub(crate) use failed_preview::failed_preview;
 pub(crate) use ids::{ensure_few_enough, parse_ids, plain_id};

@@ -56,14 +56,20 @@ const WRONG_PASSWORD: [&str; 6] = [
     "RADIUS authentication failed",
 ];
 
+/// A connection or a statement has failed.
 #[derive(Clone, Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Error {
+    /// No session could be opened.
     #[error("cannot connect to {address}: {loss}{hint}")]
     Connect {
+        /// Role, host and database, without a password.
         address: String,
+        /// What went wrong.
         loss: ErrorDetails,
         /// Advice that begins with "; ", or nothing.
         hint: String,
+        /// Whether the server wants a password, and none was given.
         needs_password: bool,
     },
     /// A certificate, key or setting for TLS can't be used.
@@ -122,14 +128,16 @@ impl Error {
         self.details().is_connection_limit()
     }
 
-    pub fn details(&self) -> ErrorDetails {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn details(&self) -> ErrorDetails {
         match self {
             Self::Connect { loss, .. } | Self::Statement(loss) => loss.clone(),
             other => ErrorDetails::new(None, other),
         }
     }
 
-    pub fn trouble(&self) -> Trouble {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn trouble(&self) -> Trouble {
         match self {
             Self::Statement(loss) => trouble_of(loss),
             Self::Deadline(_) => Trouble::TimedOut,
@@ -140,6 +148,7 @@ impl Error {
         }
     }
 
+    /// PostgreSQL's code for the error. `None` if the error isn't the server's.
     pub fn sqlstate(&self) -> Option<&str> {
         match self {
             Self::Connect { loss, .. } | Self::Statement(loss) => loss.sqlstate.as_deref(),
@@ -148,7 +157,8 @@ impl Error {
     }
 
     /// Whether the session is lost. After a refused statement, the session still works.
-    pub fn is_session_lost(&self) -> bool {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn is_session_lost(&self) -> bool {
         match self {
             Self::Statement(loss) => match loss.sqlstate.as_deref() {
                 None => true,
@@ -162,12 +172,12 @@ impl Error {
     }
 
     /// Whether to reconnect, because the session is lost or the server has become read-only.
-    pub fn needs_new_session(&self) -> bool {
+    pub(crate) fn needs_new_session(&self) -> bool {
         self.is_session_lost() || self.sqlstate() == Some(sqlstate::READ_ONLY)
     }
 
     /// Describes the outcome of a failed write: `nothing was added`, or unknown if the connection was lost in flight.
-    pub fn outcome(&self, done: &str) -> String {
+    pub(crate) fn outcome(&self, done: &str) -> String {
         match self.is_session_lost() && !matches!(self, Self::Connect { .. } | Self::Tls(_)) {
             true => format!("it's unknown whether anything was {done}, so check before you try again"),
             false => format!("nothing was {done}"),
@@ -177,7 +187,7 @@ impl Error {
     /// Whether a single row's data may have caused the error: class 22 (data exception), 23 (integrity constraint
     /// violation), P0 (raised by a function), or a function's custom code, such as `PT409` or `45000`. Manual:
     /// "PostgreSQL Error Codes".
-    pub fn is_about_a_row(&self) -> bool {
+    pub(crate) fn is_about_a_row(&self) -> bool {
         let is_own = |class: &str| class >= "A" && !["F0", "HV", "XX"].contains(&class);
         let class = self.sqlstate().and_then(|code| code.get(..2));
         class.is_some_and(|class| ["22", "23", "45"].contains(&class) || is_own(class))
@@ -194,7 +204,7 @@ impl Error {
     }
 
     /// Whether the error will persist on retry: class 42, such as a missing privilege, table or column.
-    pub fn is_lasting(&self) -> bool {
+    pub(crate) fn is_lasting(&self) -> bool {
         self.sqlstate().is_some_and(|code| code.starts_with("42"))
     }
 
@@ -203,7 +213,8 @@ impl Error {
         self.is_lasting() || self.sqlstate() == Some(sqlstate::FEATURE_NOT_SUPPORTED)
     }
 
-    pub fn is_retryable(&self) -> bool {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn is_retryable(&self) -> bool {
         matches!(self.sqlstate(), Some(sqlstate::DEADLOCK | sqlstate::SERIALIZATION_FAILURE))
     }
 }
@@ -217,11 +228,6 @@ pub trait Fields {
     /// Reads a text, from a column of type `text` or `bytea`. Bytes that aren't UTF-8 become U+FFFD.
     fn text(&self, at: usize) -> Result<Option<String>, Error> {
         Ok(self.field::<Option<LossyText>>(at)?.map(|text| text.0))
-    }
-
-    /// Reads an array of texts, each as [`Fields::text`] does. Null is an empty array.
-    fn texts(&self, at: usize) -> Result<Vec<String>, Error> {
-        Ok(self.field::<Option<Vec<LossyText>>>(at)?.into_iter().flatten().map(|text| text.0).collect())
     }
 
     /// Reads a text as one line that is safe to show.
@@ -386,16 +392,17 @@ const HINTS: &[(&[&str], &str)] = &[
 )]
 pub struct UntrustedOwner {
     /// Relation name, quoted and sanitized for display.
-    pub relation: String,
+    pub(crate) relation: String,
     /// Exact name of the role.
-    pub owner: String,
+    pub(crate) owner: String,
     /// Server identifier and database name.
     pub(super) database: String,
 }
 
 impl UntrustedOwner {
     /// Key under which a person's decision about this owner is stored.
-    pub fn key(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn key(&self) -> String {
         format!("{}/{}", self.database, self.owner)
     }
 }

@@ -64,18 +64,17 @@ pub enum ListenState {
     Up {
         /// Number of this session, counted from 1.
         generation: u64,
-        pid: i32,
         /// When the previous session ended.
         lost_at: Option<Instant>,
         /// Time taken to connect and start listening, measured from `lost_at` or from startup.
         phases: Phases,
     },
-    Down(ErrorDetails),
+    Down,
     /// Listening doesn't work here, or no channel is configured. Jobs are found by polling only.
     Off,
 }
 
-/// Handle of the task that keeps the listen session open. Dropping it closes the session.
+/// A listen session that pgwake's program shares with its worker. Dropping it closes the session.
 pub struct Listener {
     state: watch::Receiver<ListenState>,
     wakes: Wakes,
@@ -101,7 +100,8 @@ const WAKE_BUFFER: usize = 64;
 
 impl Listener {
     /// Starts listening on a task of its own. Events go to `sink`.
-    pub fn start(config: ListenConfig, sink: Arc<dyn MessageSink>) -> Self {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn start(config: ListenConfig, sink: Arc<dyn MessageSink>) -> Self {
         let channels = watch::channel(config.channels.clone()).1;
         Self::follow(config, channels, None, sink)
     }
@@ -129,25 +129,27 @@ impl Listener {
         self.outages.lock().ended_after(moment)
     }
 
-    pub fn state(&self) -> watch::Receiver<ListenState> {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn state(&self) -> watch::Receiver<ListenState> {
         self.state.clone()
     }
 
     /// Closes the session until [`Listener::resume`], and waits until it's closed. A listener that stops reading would
     /// fill the server's notification queue for everybody.
-    pub async fn pause(&self) {
+    pub(crate) async fn pause(&self) {
         self.paused.send_replace(true);
         let mut state = self.state.clone();
         let _ = state.wait_for(|s| !matches!(s, ListenState::Up { .. })).await;
     }
 
     /// Listens again. The state gets a new generation, so workers scan for missed jobs.
-    pub fn resume(&self) {
+    pub(crate) fn resume(&self) {
         self.paused.send_replace(false);
     }
 
     /// Wake-ups from now on. A receiver that falls behind gets an error, which it should treat as a wake-up.
-    pub fn wakes(&self) -> broadcast::Receiver<Wake> {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn wakes(&self) -> broadcast::Receiver<Wake> {
         self.wakes.subscribers.subscribe()
     }
 
@@ -233,7 +235,7 @@ async fn run(
                     sink.emit(Message::Listen(Listen::Up { pid, channels, phases, again }));
                 };
                 announce(&config, generation > 1);
-                state.send_replace(ListenState::Up { generation, pid, lost_at, phases });
+                state.send_replace(ListenState::Up { generation, lost_at, phases });
                 let loss;
                 (loss, check_for_pooler) = loop {
                     tokio::select! {
@@ -259,7 +261,7 @@ async fn run(
                 since = Instant::now();
                 lost_at = Some(since);
                 outages.lock().begin(loss.clone());
-                state.send_replace(ListenState::Down(loss.clone()));
+                state.send_replace(ListenState::Down);
                 sink.emit(Message::Listen(Listen::Down { loss, up_ms: millis(up.elapsed()) }));
                 if up.elapsed() >= SHORT_SESSION {
                     short_sessions = Backoff::default();
@@ -281,7 +283,7 @@ async fn run(
                 }
                 let (attempt, after_ms) = (backoff.attempts(), millis(pause));
                 if generation > 0 || attempt == 1 {
-                    state.send_replace(ListenState::Down(loss.clone()));
+                    state.send_replace(ListenState::Down);
                 }
                 sink.emit(Message::Listen(Listen::Retry { attempt, after_ms, loss }));
                 // `Listener::pause` cuts the backoff short, so that resuming reconnects immediately

@@ -1,7 +1,9 @@
-//! Connections to PostgreSQL: connection strings, TLS, sessions, LISTEN, and errors.
-//!
-//! Waking a thread is costly. So all regular reads share one `tick`, and sockets rest (`resting`): a second's wake-ups cost one read, and
-//! so do the answers to a pass. A dropped session still ends properly, and a runtime waits for that (`connection`).
+//! The connection to PostgreSQL, and its errors.
+
+// Connections to PostgreSQL: connection strings, TLS, sessions, LISTEN, and errors.
+//
+// Waking a thread is costly. So all regular reads share one `tick`, and sockets rest (`resting`): a second's wake-ups cost one read, and
+// so do the answers to a pass. A dropped session still ends properly, and a runtime waits for that (`connection`).
 
 mod backoff;
 mod connect;
@@ -33,44 +35,39 @@ mod tick;
 mod tls;
 mod wakeup_counts;
 
-#[doc(hidden)]
-pub use backoff::Backoff;
 pub(crate) use connection::{
     USUALLY_LINGERS, let_sessions_end, pause_for_lingering, wait_for_all_sessions,
 };
-#[doc(hidden)]
-pub use conninfo::{
-    ChannelBinding, Endpoint, Host, Roots, Secret, Setting, Source, SslMode, TargetSessionAttrs, Tls,
-    TlsVersion,
-};
-pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
-pub use error::Error;
-#[doc(hidden)]
-pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
+#[cfg(feature = "internals")]
+pub use conninfo::{Endpoint, Host, SslMode};
 pub(crate) use error::{NO_SOCKET, clean_column, column, count_column, text_column, texts_column};
 pub(crate) use late_commit::{Planned, Transaction};
-#[doc(hidden)]
-pub use listen::ListenState;
-pub use listen::{ListenConfig, Listener};
-#[doc(hidden)]
-pub use logins::wants_password;
 pub(crate) use logins::{Turn, forget_wrong_password};
 pub(crate) use outages::{Outage, Outages};
-#[doc(hidden)]
-pub use owner_check::Used;
-#[doc(hidden)]
-pub use prepared::{Arg, TextRow};
 pub(crate) use privacy::{Privacy, on_plain_text};
-#[doc(hidden)]
-pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use resting::read_waiting_wake_ups;
 pub(crate) use served_tables::word_for_table;
 pub(crate) use session::{DEADLINE, Param};
-#[doc(hidden)]
-pub use session::{Purpose, Session};
 pub(crate) use skeleton::fill;
 pub(crate) use slots::Slots;
 pub(crate) use tick::end_on_tick;
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) use {
+    backoff::Backoff,
+    conninfo::{Secret, Setting, Source},
+    error::{Fields, raw_text, sqlstate},
+    listen::{ListenConfig, ListenState},
+    logins::wants_password,
+    owner_check::Used,
+    prepared::{Arg, TextRow},
+    probe::test_wake_up,
+    session::{Purpose, Session},
+};
+
+// What an embedder can reach.
+pub use conninfo::{Conninfo, ConninfoError, Options};
+pub use error::{Error, UntrustedOwner};
+pub use listen::Listener;
 
 /// Oldest supported major version: the first with CREATE OR REPLACE TRIGGER.
 pub(crate) const OLDEST_SERVER: u32 = 14;

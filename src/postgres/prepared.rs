@@ -301,6 +301,7 @@ impl Session {
         Ok(())
     }
 
+    #[cfg(feature = "internals")]
     pub async fn explain_prepared(&self, sql: &str, args: &[Arg<'_>]) -> Result<String, Error> {
         self.apply_planner_settings().await?;
         let lines = self.prepare_and_explain("", "explain execute", sql, args).await?;

@@ -1,19 +1,21 @@
-//! Reads and changes the tables that hold jobs. All SQL on them is here. Times are compared by the server's clock only.
-//!
-//! Each folder has one job, and its `mod.rs` lists what it offers. All may use `profile` (what describes a table), `statement` (builds
-//! and runs one), `sql` (shared pieces of statements), `plans` and `row_security`.
-//!
-//! | folder | job | may also use |
-//! |---|---|---|
-//! | `discover` | lists, recognizes and opens queues | `observe` |
-//! | `observe` | every read for figures, lists and evidence | |
-//! | `act` | release, retry, give up, run now, pause | `observe` |
-//! | `work` | enqueue, claim, finish, heartbeats, pruning | |
-//! | `schema` | migrations and roles | |
-//! | `faults` | trouble for throwaway servers | any |
-//!
-//! `tests/offline/layers.rs` checks this, also for methods of `Queue` and stored statements. The sampler uses none of the four
-//! folders that write. The worker uses nothing from `discover/recognize`, though opening a queue does.
+//! Jobs, and the tables that hold them.
+
+// Reads and changes the tables that hold jobs. All SQL on them is here. Times are compared by the server's clock only.
+//
+// Each folder has one job, and its `mod.rs` lists what it offers. All may use `profile` (what describes a table), `statement` (builds
+// and runs one), `sql` (shared pieces of statements), `plans` and `row_security`.
+//
+// | folder | job | may also use |
+// |---|---|---|
+// | `discover` | lists, recognizes and opens queues | `observe` |
+// | `observe` | every read for figures, lists and evidence | |
+// | `act` | release, retry, give up, run now, pause | `observe` |
+// | `work` | enqueue, claim, finish, heartbeats, pruning | |
+// | `schema` | migrations and roles | |
+// | `faults` | trouble for throwaway servers | any |
+//
+// `tests/offline/layers.rs` checks this, also for methods of `Queue` and stored statements. The sampler uses none of the four
+// folders that write. The worker uses nothing from `discover/recognize`, though opening a queue does.
 
 mod act;
 mod discover;
@@ -33,38 +35,40 @@ mod work;
 use std::sync::Arc;
 
 pub(crate) use act::*;
-#[doc(hidden)]
-pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use discover::*;
-#[doc(hidden)]
-pub use discover::{CheckedStatement, open_all, read_table_shape};
-pub use discover::{Problem, QueueError};
-#[doc(hidden)]
-pub use faults::*;
 pub(crate) use local_reports::{LocalReport, LocalReports};
-#[doc(hidden)]
-pub use mark::Mark;
 pub(crate) use observe::*;
-#[doc(hidden)]
-pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 pub(crate) use own_schema::WATCH;
-#[doc(hidden)]
-pub use plans::{MissingFigures, Part};
-#[doc(hidden)]
-pub use schema::{
-    Migrated, ROLES, create_queue, migrate, migration_blockers, migration_script, migrations,
-    newest_version, schema_version,
-};
 pub(crate) use schema::{OpenFunctions, Recognized};
 pub(crate) use sql::SentRows;
-pub use work::Job;
 pub(crate) use work::*;
-#[doc(hidden)]
-pub use work::{
-    Claim, ClaimRequest, Failure, Finished, Giveback, JobFilter, Load, LostClaim, NewJob, NextDue, Pruned,
-    ServerClock, Tally, ask_for_watchers, delete_worker, has_workers, mark_scratch, read_load,
-    upsert_worker, write_steps,
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) use {
+    act::{Audit, Change},
+    discover::{CheckedStatement, open_all, suggest_profile},
+    faults::*,
+    mark::Mark,
+    observe::{StepReader, server_now, watch_workers},
+    plans::{MissingFigures, Part},
+    schema::{
+        ROLES, create_queue, migrate, migration_blockers, migration_script, newest_version, schema_version,
+    },
+    work::{
+        Claim, ClaimRequest, Failure, Finished, Giveback, JobFilter, Load, LostClaim, NewJob, NextDue,
+        ServerClock, Tally, ask_for_watchers, delete_worker, has_workers, mark_scratch, read_load,
+        write_steps,
+    },
 };
+#[cfg(feature = "internals")]
+pub use {
+    observe::workers,
+    schema::migrations,
+    work::{Pruned, upsert_worker},
+};
+
+// What an embedder can reach.
+pub use discover::{Problem, QueueError};
+pub use work::Job;
 
 use crate::model::{JobAction, QueueFacts, WriteNeed};
 use crate::text::clean;
@@ -74,7 +78,8 @@ use profile::{Doubt, Library, Profile};
 pub(crate) const BATCH: usize = 64;
 
 /// Sorts numeric ids by value, and before all other ids. Those are sorted by length and then as text.
-pub fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
     let key = |id: &str| (id.parse::<i64>().map_err(drop), id.len());
     key(a).cmp(&key(b)).then_with(|| a.cmp(b))
 }
@@ -87,9 +92,9 @@ fn shown_id(id: &str) -> String {
 }
 
 /// A table that holds jobs. Its profile was checked against the catalog, and its statements are ready.
-#[doc(hidden)]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 #[derive(Clone, Debug)]
-pub struct Queue {
+pub(crate) struct Queue {
     inner: Arc<Inner>,
     read_from: ReadFrom,
     places: Arc<Places>,
@@ -97,9 +102,9 @@ pub struct Queue {
 
 /// The due times at which the monitor's index scans start. An old snapshot can leave a million dead index entries
 /// before the first job.
-#[doc(hidden)]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct ReadFrom {
+pub(crate) struct ReadFrom {
     pub ready: Mark,
     /// The lease expiry at which scans of running jobs start.
     pub leases: Mark,
@@ -135,8 +140,8 @@ struct Inner {
     upcoming: work::Upcoming,
 }
 
-#[doc(hidden)]
-pub fn channels(queues: &[Queue]) -> Vec<String> {
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) fn channels(queues: &[Queue]) -> Vec<String> {
     queues.iter().flat_map(Queue::channels).map(str::to_owned).collect()
 }
 

@@ -63,6 +63,7 @@ impl Ui<'_> {
     }
 }
 
+#[cfg(feature = "internals")]
 pub fn draw(frame: &mut Frame<'_>, app: &App, now: Now, theme: &Theme) {
     draw_zones(frame, app, now, theme);
 }

@@ -13,17 +13,17 @@
 //! database. Only a worker that's killed with SIGKILL leaves its commands running.
 //!
 //! A Rust service embeds it with a [`Handler`] of its own; see `examples/embed.rs`.
-//!
-//! * `waking`: decides when to look for jobs.
-//! * `claiming`: takes jobs, and fetches their payloads.
-//! * `running`: handlers, and the commands that they start.
-//! * `finishing`: keeps the leases of claimed jobs, records their results, and deletes old jobs.
-//! * `reporting`: heartbeats and their figures.
-//! * `changes`: notices a migration, a fail-over or a restore.
-//! * `row_lock`: holds jobs by row locks, on tables without leases.
-//! * `opening`: chooses the queues, before anything runs.
-//! * `policy`: the pace and the brake on an application's table.
-//! * `run`: the main loop, with its `sessions`, a `served_queue` for each queue, and its `shutdown`.
+
+// * `waking`: decides when to look for jobs.
+// * `claiming`: takes jobs, and fetches their payloads.
+// * `running`: handlers, and the commands that they start.
+// * `finishing`: keeps the leases of claimed jobs, records their results, and deletes old jobs.
+// * `reporting`: heartbeats and their figures.
+// * `changes`: notices a migration, a fail-over or a restore.
+// * `row_lock`: holds jobs by row locks, on tables without leases.
+// * `opening`: chooses the queues, before anything runs.
+// * `policy`: the pace and the brake on an application's table.
+// * `run`: the main loop, with its `sessions`, a `served_queue` for each queue, and its `shutdown`.
 
 mod changes;
 mod claiming;
@@ -51,9 +51,14 @@ pub(crate) use opening::Scope;
 use opening::{Opened, announce, open};
 use policy::Concurrency;
 pub(crate) use policy::{Brake, Policy};
-pub use running::exec::{Exec, ExecError};
-use running::handler::AnyHandler;
-pub use running::handler::{Handler, HandlerError, Practice};
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) use running::{
+    exec::{Exec, ExecError},
+    handler::{AnyHandler, Practice},
+};
+
+// What an embedder can reach, besides the items below.
+pub use running::handler::{Handler, HandlerError};
 
 use crate::config;
 use crate::model::{Listen, Message, MessageSink, Note, Sink, WorkReview};
@@ -108,7 +113,7 @@ pub struct Summary {
 
 impl Summary {
     /// Adds the summary of a later run, after a pause.
-    pub fn add(&mut self, later: &Self) {
+    pub(crate) fn add(&mut self, later: &Self) {
         self.done += later.done;
         self.failed += later.failed;
         self.lost += later.lost;
@@ -138,6 +143,7 @@ impl Ending {
 
 /// The reason why a worker could not start or go on.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum WorkerError {
     /// The connection failed, or PostgreSQL refused a statement.
     #[error(transparent)]
@@ -269,7 +275,7 @@ pub async fn run(
 #[cfg_attr(feature = "internals", visibility::make(pub))]
 pub(crate) async fn run_with_messages(
     setup: Setup,
-    handler: impl Handler,
+    handler: impl AnyHandler + 'static,
     listener: Option<Arc<Listener>>,
     sink: Arc<dyn MessageSink>,
     stop: watch::Receiver<bool>,
@@ -284,7 +290,7 @@ pub(crate) async fn run_with_messages(
 pub(crate) async fn review(
     setup: &Setup,
     scope: Scope<'_>,
-    handler: &impl Handler,
+    handler: &dyn AnyHandler,
 ) -> Result<Vec<WorkReview>, WorkerError> {
     let session = connect(setup, &[]).await?;
 
@@ -299,7 +305,7 @@ pub(crate) async fn review(
                 review.warnings.push(format!("The command gets all types. They can't be counted: {error}"))
             }
         }
-        let wanted = Handler::types(handler);
+        let wanted = handler.types();
         if let Some(due) = &mut review.due
             && !wanted.is_empty()
         {

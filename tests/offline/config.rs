@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use pgwake::config::Settings;
 use pgwake::config::keys::{Action, KEYS, Key};
+use pgwake::diagnosis::FINDINGS;
 
 fn top(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(name)
@@ -78,9 +79,13 @@ fn the_runbooks_are_printed_into_their_document() {
 #[test]
 fn the_alerts_are_listed_in_their_document() {
     let page = fs::read_to_string(top("docs/reference/alerts.md")).unwrap();
-    let (before, rest) = page.split_once("| alert |").unwrap();
-    let (_, after) = rest.split_once("\n\n").unwrap();
-    held("docs/reference/alerts.md", &format!("{before}{}\n{after}", pgwake::diagnosis::runbook::table()));
+    let table = page.split_once("| alert |").unwrap().1.split_once("\n\n").unwrap().0;
+    let rows: Vec<&str> = table.lines().skip(2).collect();
+    assert_eq!(rows.len(), FINDINGS.len());
+    for (row, alert) in rows.iter().zip(FINDINGS) {
+        let start = format!("| [`{0}`](runbooks.md#{0}) | {1} | ", alert.name, alert.level.word());
+        assert!(row.starts_with(&start), "docs/reference/alerts.md needs a row that starts with {start}");
+    }
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn still(entry: &Entry, theme: &str, recording: &[u8]) -> String {
     let picture = Picture {
         keys: entry.keys.clone(),
         size: parse_size(entry.size.as_deref().unwrap_or("120x36")).unwrap(),
-        theme: theme.to_owned(),
+        theme: pgwake::tui::Theme::load(theme).unwrap(),
         at: entry.at.as_deref().map(|at| parse_time(at).unwrap()),
     };
     picture.draw(recording::read(recording).unwrap()).unwrap()
@@ -95,7 +95,7 @@ fn moving(entry: &Entry, recording: &[u8]) -> String {
         let picture = Picture {
             keys: frame.keys.clone(),
             size: parse_size(entry.size.as_deref().unwrap_or("120x36")).unwrap(),
-            theme: "dark".to_owned(),
+            theme: pgwake::tui::Theme::load("dark").unwrap(),
             at: Some(parse_time(&frame.at).unwrap()),
         };
         let svg = picture.draw(recording::read(recording).unwrap()).unwrap();

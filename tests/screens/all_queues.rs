@@ -77,8 +77,7 @@ impl Watched {
 
     fn read(&mut self, target: &str, sample: Sample) {
         let (server, samples) = (server_with(&["jobs"]), vec![sample]);
-        let visit =
-            Visit { server, samples, backlogs: Vec::new(), left_out: Vec::new(), looks_again: false };
+        let visit = Visit { server, samples, left_out: Vec::new(), looks_again: false };
         self.fleet.add(target, FleetEvent::Read(Box::new(visit)), end().mono);
     }
 

@@ -12,7 +12,14 @@ fn outcomes(app: &App) -> Vec<Option<bool>> {
 
 fn reach(app: &mut App, second: u64, fault: Fault, stage: InjectionStage) {
     let injection = Some(Injection::new(fault, stage));
-    send(app, second as f64, Message::Guide(Guide { injection, ..Guide::of_fault(fault, String::new()) }));
+    send(
+        app,
+        second as f64,
+        Message::Guide(Guide {
+            injection,
+            ..Guide::of_injection(Injection::new(fault, InjectionStage::Done), String::new())
+        }),
+    );
 }
 
 fn stay_calm(app: &mut App, seconds: std::ops::Range<u64>) {

@@ -7,7 +7,7 @@ use pgwake::config::Thresholds;
 use pgwake::diagnosis::Diagnosis;
 use pgwake::diagnosis::check::{Ranges, check};
 use pgwake::diagnosis::{Level, Watch};
-use pgwake::export::metrics::Exporter;
+use pgwake::export::metrics::render;
 use pgwake::model::*;
 
 use super::fixtures::*;
@@ -30,10 +30,10 @@ fn said(change: impl Fn(&mut Sample)) -> Said {
     change(&mut sample);
     let mut tracker = Watch::new(Thresholds::default(), 30.0);
     tracker.observe(&sample, None);
-    let mut exporter = Exporter::new(Thresholds::default(), 30.0);
+    let mut exporter = Watch::new(Thresholds::default(), 30.0);
     exporter.add(Message::Link(Link::Up(Box::new(server()))), Duration::ZERO);
     exporter.add(Message::Sample(Box::new(sample.clone())), Duration::ZERO);
-    let page = exporter.text(Duration::ZERO);
+    let page = render(&exporter, Duration::ZERO);
     let metric = page.lines().find(|line| line.starts_with("pgwake_health_unknown")).unwrap();
     Said {
         headline: tracker.diagnose(&sample),

@@ -121,7 +121,14 @@ impl Listening {
         let state = timeout(DEADLINE, self.state.wait_for(is)).await;
         let state =
             state.unwrap_or_else(|_| panic!("session {n}: {:?}", self.told.listens())).unwrap().clone();
-        let ListenState::Up { generation, pid, lost_at, phases } = state else { unreachable!() };
+        let ListenState::Up { generation, lost_at, phases } = state else { unreachable!() };
+        let mut pids = Vec::new();
+        for event in self.told.listens() {
+            if let Listen::Up { pid, .. } = event {
+                pids.push(pid);
+            }
+        }
+        let pid = pids[generation as usize - 1];
         Up { generation, pid, again: lost_at.is_some(), phases }
     }
 

@@ -12,7 +12,7 @@ use pgwake::model::{Message, MessageSink, WorkerEvent};
 use pgwake::postgres::{Conninfo, ListenConfig, ListenState, Listener, Options};
 use pgwake::queue::Job;
 use pgwake::queue::profile::{Profile, builtin};
-use pgwake::worker::{self, Handler, HandlerError, Setup, Stop, Summary, WorkerError};
+use pgwake::worker::{self, AnyHandler, Handler, HandlerError, Setup, Stop, Summary, WorkerError};
 use tokio::task::JoinHandle;
 use tokio_postgres::Client;
 
@@ -159,7 +159,11 @@ impl Bench {
     }
 
     /// Starts a worker on the queue `jobs`, and waits until it listens and has scanned the table since.
-    pub async fn start<H: Handler>(&self, settings: config::WorkerSettings, handler: H) -> Running {
+    pub async fn start<H: AnyHandler + 'static>(
+        &self,
+        settings: config::WorkerSettings,
+        handler: H,
+    ) -> Running {
         let running = Running::listening(self.setup(settings), handler).await;
         running.until("the first drain", |e| matches!(e, WorkerEvent::Drained { .. })).await;
         running
@@ -180,13 +184,13 @@ fn sink_into(events: &Arc<Mutex<Vec<Message>>>) -> Arc<dyn MessageSink> {
 
 impl Running {
     /// Starts a worker that opens its own listener. On a slow machine, that may come late or reconnect.
-    pub fn start<H: Handler>(setup: Setup, handler: H) -> Self {
+    pub fn start<H: AnyHandler + 'static>(setup: Setup, handler: H) -> Self {
         Self::spawn(setup, handler, None, Arc::default())
     }
 
     /// Starts a worker whose listener is up before the first scan, and doesn't take a slow server for a lost one.
     /// Tests that count wake-ups, reconnects or scan reasons need that.
-    pub async fn listening<H: Handler>(setup: Setup, handler: H) -> Self {
+    pub async fn listening<H: AnyHandler + 'static>(setup: Setup, handler: H) -> Self {
         let channels = setup.profiles.iter().filter_map(|profile| profile.channel.clone()).collect();
         let mut config = ListenConfig::new(setup.conninfo.clone(), channels).unwrap();
         config.deadline = DEADLINE;
@@ -197,7 +201,7 @@ impl Running {
         Self::spawn(setup, handler, Some(Arc::new(listener)), events)
     }
 
-    fn spawn<H: Handler>(
+    fn spawn<H: AnyHandler + 'static>(
         setup: Setup,
         handler: H,
         listener: Option<Arc<Listener>>,

@@ -12,13 +12,12 @@ use clap::Args;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::keepsakes::{self, Saving};
-use super::source::{Live, Recorder, Source};
+use super::source::Source;
 use crate::cli::signals::{Request, Signals};
 use crate::cli::worker_status::WorkerStatus;
 use crate::config::{Keymap, Settings};
 use crate::diagnosis::FleetView;
 use crate::model::{ActionEvent, Intent, LinkState, Message, Now};
-use crate::sampler::EventBuffer;
 use crate::tui::state::{self, App, Msg};
 use crate::tui::terminal::{self, Colours, Guard, Input, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
@@ -57,7 +56,6 @@ pub struct ScreenOptions {
     pub colours: Colours,
     /// Start of the program: zero of the monotonic clock.
     pub start: Instant,
-    pub recorder: Option<Recorder>,
     pub mouse: bool,
     /// Ring the bell when an alert fires.
     pub bell: bool,
@@ -79,7 +77,6 @@ impl ScreenOptions {
             ascii: !terminal::is_utf8(|name| std::env::var(name).ok()),
             colours: terminal::colours(|name| std::env::var(name).ok()),
             start,
-            recorder: None,
             mouse: false,
             bell: false,
             keys: Keymap::default(),
@@ -104,14 +101,17 @@ pub enum ScreenError {
 
 /// Shows the screen until the user quits. Call [`terminal::watch_panics`] before starting the network thread, so that
 /// no panic on that thread is missed.
+#[cfg(feature = "internals")]
 pub async fn run(
     setup: state::Setup,
-    events: Arc<EventBuffer>,
+    events: Arc<crate::sampler::EventBuffer>,
     intents: mpsc::Sender<Intent>,
-    mut options: ScreenOptions,
+    recorder: super::source::Recorder,
+    options: ScreenOptions,
 ) -> Result<(), ScreenError> {
-    let recorder = options.recorder.take();
-    let live = Live { recorder, ..Live::new(setup, events, intents, options.start) };
+    use super::source::Live;
+
+    let live = Live { recorder: Some(recorder), ..Live::new(setup, events, intents, options.start) };
     show(Source::Live(Box::new(live)), options).await
 }
 

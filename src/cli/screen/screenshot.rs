@@ -63,10 +63,10 @@ pub(in crate::cli) fn run(args: &ScreenshotArgs, (themes, errors): (Themes, Vec<
     let picture = Picture {
         keys: format!("{}{}", args.screen, args.keys.replace("\\n", "\n")),
         size: args.size,
-        theme: args.theme.clone(),
+        theme,
         at: args.at,
     };
-    let svg = picture.draw_in(&theme, recording)?;
+    let svg = picture.draw(recording)?;
     match &args.output {
         Some(path) => write(path, &svg),
         None => print(&svg),
@@ -77,17 +77,14 @@ pub struct Picture {
     /// Keys to press first, beginning with the number of the screen.
     pub keys: String,
     pub size: (u16, u16),
-    pub theme: String,
+    pub theme: Theme,
     /// Offset from the start of the recording. `None` means the end.
     pub at: Option<Duration>,
 }
 
 impl Picture {
     pub fn draw(&self, recording: Recording) -> Result<String, Failure> {
-        self.draw_in(&Theme::load(&self.theme).map_err(Failure::usage)?, recording)
-    }
-
-    fn draw_in(&self, theme: &Theme, recording: Recording) -> Result<String, Failure> {
+        let theme = &self.theme;
         let lists = job_lists(&recording);
         let mut playback = playback(recording, |setup| setup)?;
         let mut app = playback.app();

@@ -20,7 +20,9 @@ use super::{DemoError, Options};
 use crate::text::{clean, did_you_mean};
 pub use drills::{ALL, Drill};
 use fixture::Fixture;
-pub use worker::{DrillHandler, PgwakeWorker, RunningWorker, Worker, WorkerArgs};
+#[cfg(feature = "internals")]
+pub use worker::{DrillHandler, RunningWorker, WorkerArgs};
+pub use worker::{PgwakeWorker, Worker};
 
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Report {

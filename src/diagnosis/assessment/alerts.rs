@@ -179,10 +179,6 @@ impl QueueAlerts {
         firing.sort_by_key(|a| std::cmp::Reverse(a.level));
         firing
     }
-
-    pub fn pending(&self) -> usize {
-        self.all().filter(|(_, s)| matches!(s.phase, Phase::Pending { .. })).count()
-    }
 }
 
 /// One sample's effect on an alert, for the table or for one of its named queues.

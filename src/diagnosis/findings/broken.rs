@@ -11,7 +11,6 @@ finding! {
     name: "broken",
     title: "nearly all jobs keep failing",
     when_over: "{subject} jobs no longer fail nearly every time",
-    fires_when: "[nearly all jobs of a type or of the queue keep failing](../verdict.md#what-pages)",
     gauge: Gauge::None,
     policy: Policy::Harm(Harm::Broken),
     kind: Kind::Failures,

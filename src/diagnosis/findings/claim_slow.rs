@@ -7,7 +7,6 @@ finding! {
     name: "claim-slow",
     title: "claims are slow",
     when_over: "claims are no longer slow",
-    fires_when: "1 in 100 claims takes more than 100 ms, or one has run for 20 s while jobs are late",
     gauge: Gauge::Compares(figures::CLAIM_P99),
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -8,7 +8,6 @@ finding! {
     name: "claims-empty",
     title: "claims return no jobs",
     when_over: "claims no longer come back empty",
-    fires_when: "less than 90 % of [claims get jobs](claims-and-reconnects.md#claim-success)",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -8,7 +8,6 @@ finding! {
     name: "claims-fail",
     title: "claims fail",
     when_over: "claims no longer fail",
-    fires_when: "less than 90 % of claims get jobs, mostly because the server refuses them",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

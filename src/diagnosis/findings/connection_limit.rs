@@ -9,8 +9,6 @@ finding! {
     name: "connection-limit",
     title: "connection limit is reached",
     when_over: "the connection limit is no longer reached",
-    fires_when: "work has stalled, and the server, the database or a role that may work on the queue has \
-        no connection left",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

@@ -8,7 +8,6 @@ finding! {
     name: "connections-full",
     title: "no connection is left",
     when_over: "connections are free again",
-    fires_when: "`max_connections` less the reserved slots is in use",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

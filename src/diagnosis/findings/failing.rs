@@ -22,7 +22,6 @@ finding! {
     name: "failing",
     title: "jobs fail",
     when_over: "{subject} jobs no longer fail",
-    fires_when: "many jobs of a type or of the queue fail, or far more than before",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Failures,

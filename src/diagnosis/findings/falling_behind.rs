@@ -7,7 +7,6 @@ finding! {
     name: "falling-behind",
     title: "falling behind",
     when_over: "no longer falling behind",
-    fires_when: "jobs wait longer than usual, and more become due than get done",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Backlog,

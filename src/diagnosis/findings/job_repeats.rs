@@ -12,9 +12,6 @@ finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
     when_over: "no job keeps coming back any more",
-    fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
-        again while an earlier run may still go on, or pgwake sees workers take it again and again. \
-        A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -18,8 +18,6 @@ finding! {
     name: "job-runs-long",
     title: "a job is stuck",
     when_over: "no job is stuck any more",
-    fires_when: "a job runs far longer than its type usually does, or beyond its limit. Without either, \
-        after 15 minutes or an hour",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::LongRun,

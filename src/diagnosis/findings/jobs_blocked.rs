@@ -13,8 +13,6 @@ finding! {
     name: "jobs-blocked",
     title: "jobs are blocked",
     when_over: "jobs are no longer blocked",
-    fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead, takes far too long or isn't due yet, or they \
-        have waited there for ten times `oldest_ready`",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

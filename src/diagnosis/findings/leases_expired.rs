@@ -12,8 +12,6 @@ finding! {
     name: "leases-expired",
     title: "leases stay expired",
     when_over: "no lease is expired",
-    fires_when: "leases have expired, and nobody has freed their jobs. Where workers take them over, they \
-        have the fallback interval (30 s) for that",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

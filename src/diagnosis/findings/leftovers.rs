@@ -16,7 +16,6 @@ finding! {
     name: "leftovers",
     title: "jobs were left behind",
     when_over: "no jobs are left behind any more",
-    fires_when: "later jobs of their named queue have overtaken up to ten late jobs, or a job or a lease is older than a week",
     gauge: Gauge::Explains(figures::OLDEST),
     policy: Policy::Warning,
     kind: Kind::Leftovers,

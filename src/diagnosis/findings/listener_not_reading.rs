@@ -8,7 +8,6 @@ finding! {
     name: "listener-not-reading",
     title: "listener doesn't read",
     when_over: "no listener leaves its wake-ups unread any more",
-    fires_when: "a listening session doesn't read what the server sends",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -9,8 +9,6 @@ finding! {
     name: "listener-transaction",
     title: "listener in a transaction",
     when_over: "no listener is in a transaction any more",
-    fires_when: "a session that ran `LISTEN` has had a transaction open for more than 5 s, or \
-        notifications pile up during a long transaction that isn't a backup, and fill 1 % of their queue or would fill 10 % within a day",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

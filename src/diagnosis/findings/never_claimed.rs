@@ -10,7 +10,6 @@ finding! {
     name: "never-claimed",
     title: "no worker can claim a job",
     when_over: "no job is out of reach for the workers any more",
-    fires_when: "a job is ready, but the library's claim leaves it out",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Unclaimable,

@@ -13,8 +13,6 @@ finding! {
     name: "no-success",
     title: "an expected job is missing",
     when_over: "no expected job is missing any more",
-    fires_when: "no job of a queue or type has succeeded within its `expect_every`, or a schedule that the library states \
-        has missed its time",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::MissingJob,

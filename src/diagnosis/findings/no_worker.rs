@@ -15,7 +15,6 @@ finding! {
     name: "no-worker",
     title: "no worker alive",
     when_over: "jobs no longer wait without a worker",
-    fires_when: "jobs are due, no worker is alive or probably none is, and work has stopped. At once if the queue never had one",
     gauge: Gauge::None,
     policy: Policy::Cause,
     kind: Kind::NoWorker,

@@ -15,8 +15,6 @@ finding! {
     name: "nothing-finishes",
     title: "running, but nothing finishes",
     when_over: "jobs no longer run without finishing",
-    fires_when: "some jobs are running and others are ready, but none has started or finished for \
-        unusually long; or ten have started since the last one finished",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::LongRun,

@@ -14,7 +14,6 @@ finding! {
     name: "nothing-starts",
     title: "no job starts",
     when_over: "jobs no longer wait without starting",
-    fires_when: "jobs are due, none has started for unusually long, and pgwake sees no cause",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Standstill,

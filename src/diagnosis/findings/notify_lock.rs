@@ -8,7 +8,6 @@ finding! {
     name: "notify-lock",
     title: "producers wait to commit",
     when_over: "producers no longer wait to commit",
-    fires_when: "producers wait for each other to commit",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -8,7 +8,6 @@ finding! {
     name: "notify-queue-fills",
     title: "notification queue fills",
     when_over: "the notification queue no longer fills",
-    fires_when: "30 % of the notification queue is in use",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

@@ -8,7 +8,6 @@ finding! {
     name: "notify-queue-grows",
     title: "notification queue grows",
     when_over: "the notification queue no longer grows",
-    fires_when: "10 % of the notification queue has been in use for 10 min",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -7,7 +7,6 @@ finding! {
     name: "numbers-stale",
     title: "numbers are stale",
     when_over: "numbers are fresh again",
-    fires_when: "pgwake gets no new numbers from the database",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -8,8 +8,6 @@ finding! {
     name: "old-snapshot",
     title: "dead rows slow claims down",
     when_over: "dead rows no longer slow claims down",
-    fires_when: "an old transaction keeps dead rows, so the server passes 1,000 pages of them, and needs more than 20 ms, \
-        to find the first job",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -9,7 +9,6 @@ finding! {
     name: "oldest-ready",
     title: "oldest ready job is late",
     when_over: "the oldest ready job is no longer late",
-    fires_when: "a job has been due for more than 60 s",
     gauge: Gauge::Compares(figures::OLDEST),
     policy: Policy::Warning,
     kind: Kind::Backlog,

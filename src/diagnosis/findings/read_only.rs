@@ -6,7 +6,6 @@ finding! {
     name: "read-only",
     title: "the server accepts no writes",
     when_over: "the server accepts writes again",
-    fires_when: "the server accepts no writes",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

@@ -8,8 +8,6 @@ finding! {
     name: "reconnect-slow",
     title: "reconnecting is slow",
     when_over: "reconnecting is no longer slow",
-    fires_when: "after losing its LISTEN connection, a worker takes more than 60 s (p95) to reconnect and \
-        look for jobs",
     gauge: Gauge::Compares(figures::RECOVERY),
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -12,8 +12,6 @@ finding! {
     name: "rows-locked",
     title: "ready rows are locked",
     when_over: "ready rows are no longer locked",
-    fires_when: "another transaction has locked the due jobs or a row that workers wait for, and work has stopped or jobs are \
-        very late; or a row lock that is a lease has outlasted `longest_run`, or else 5 minutes",
     gauge: Gauge::None,
     policy: Policy::Cause,
     kind: Kind::Specific,

@@ -11,7 +11,6 @@ finding! {
     name: "scheduled-overdue",
     title: "scheduled jobs are overdue",
     when_over: "scheduled jobs are no longer overdue",
-    fires_when: "scheduled jobs are past their time, because the process that makes them ready hasn't",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

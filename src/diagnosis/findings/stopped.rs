@@ -15,7 +15,6 @@ finding! {
     name: "stopped",
     title: "work has stopped",
     when_over: "work no longer stands still",
-    fires_when: "jobs are due, and [none has succeeded for too long](../verdict.md#what-pages)",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::Stopped),
     kind: Kind::Standstill,

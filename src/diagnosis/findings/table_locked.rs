@@ -11,7 +11,6 @@ finding! {
     name: "table-locked",
     title: "table locked",
     when_over: "the table is no longer locked",
-    fires_when: "the queue's table has been locked for a minute. The verdict warns at once",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

@@ -7,7 +7,6 @@ finding! {
     name: "table-missing",
     title: "table missing",
     when_over: "the table is back",
-    fires_when: "the queue's table, or one of its columns, no longer exists",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

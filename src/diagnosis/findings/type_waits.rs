@@ -15,8 +15,6 @@ finding! {
     name: "type-waits",
     title: "one type of job waits",
     when_over: "no type of job is left waiting any more",
-    fires_when: "jobs of one type wait while workers keep finishing other types, or no live worker serves \
-        this type or queue",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::UnservedType,

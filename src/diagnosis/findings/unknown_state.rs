@@ -6,7 +6,6 @@ finding! {
     name: "unknown-state",
     title: "rows in an unknown state",
     when_over: "no rows are in an unknown state any more",
-    fires_when: "rows have a state that the profile doesn't list",
     gauge: Gauge::None,
     policy: Policy::Doubt,
     kind: Kind::Specific,

@@ -13,7 +13,6 @@ finding! {
     name: "very-late",
     title: "jobs are very late",
     when_over: "jobs are no longer very late",
-    fires_when: "a job has waited [far longer than its limit](../verdict.md#what-pages)",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::VeryLate),
     kind: Kind::Backlog,

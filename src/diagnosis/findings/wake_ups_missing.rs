@@ -13,7 +13,6 @@ finding! {
     name: "wake-ups-missing",
     title: "wake-ups don't arrive",
     when_over: "jobs no longer wait for missing wake-ups",
-    fires_when: "new jobs wait, because no wake-up is sent or nobody answers it; or a job that came while a listener was away still waits",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

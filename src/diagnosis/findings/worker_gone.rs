@@ -16,7 +16,6 @@ finding! {
     name: "worker-gone",
     title: "a dead worker holds jobs",
     when_over: "no dead or silent worker holds jobs any more",
-    fires_when: "a worker that's dead, was restarted or has stopped its heartbeats still holds leases",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -9,9 +9,6 @@ finding! {
     name: "worker-stuck",
     title: "a worker claims nothing",
     when_over: "no worker is hung any more",
-    fires_when: "jobs are waiting, and a worker that still sends heartbeats has missed its fallback scan. \
-        pgwake assumes your `[worker] fallback` interval for every worker, so one that scans less \
-        often can raise a false alert",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

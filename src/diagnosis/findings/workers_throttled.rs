@@ -7,7 +7,6 @@ finding! {
     name: "workers-throttled",
     title: "throttled by budget",
     when_over: "no longer throttled by budget",
-    fires_when: "jobs wait, because all workers have used up their budget and the database is under load",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -9,8 +9,6 @@ use crate::model::{Quality, Reading, Sample, text_enum};
 pub struct Figure {
     /// Name used in command-line options and performance data.
     pub name: &'static str,
-    /// A few words, for the screen.
-    pub title: &'static str,
     pub unit: Unit,
     /// The inner `None` means that there's nothing to measure, which is fine.
     pub read: fn(&Sample) -> Reading<Option<f64>>,
@@ -153,11 +151,10 @@ impl Row {
         self,
         place: usize,
         name: &'static str,
-        title: &'static str,
         limits: fn(&Thresholds) -> Limits,
     ) -> Self {
         let (unit, read, is_server_wide) = (self.source.unit(), self.read, self.is_of_server);
-        let figure = Figure { name, title, unit, read, limits, is_server_wide, needs_sessions: false };
+        let figure = Figure { name, unit, read, limits, is_server_wide, needs_sessions: false };
         Self { check: Some((place, figure)), ..self }
     }
 

@@ -38,40 +38,40 @@ macro_rules! row {
 
 #[rustfmt::skip]
 pub(crate) const TABLE: &[Row] = &[
-    row!(Jobs(|s| Some(&s.counts.ready))).of_state("ready").in_check(0, "ready", "ready", no_limits),
+    row!(Jobs(|s| Some(&s.counts.ready))).of_state("ready").in_check(0, "ready", no_limits),
     row!(Seconds(|s| s.vitals.oldest_ready.clone()))
         .in_json("oldest_ready_job_age_seconds")
-        .in_check(1, OLDEST, "oldest ready", |t| tenfold(t.oldest_ready_s))
+        .in_check(1, OLDEST, |t| tenfold(t.oldest_ready_s))
         .in_metrics("pgwake_oldest_ready_job_age_seconds", "Age of the oldest ready job, or 0 if none is ready.").or_zero()
         .with_flag("pgwake_oldest_ready_job_age_capped", "1 if a job may be older than pgwake_oldest_ready_job_age_seconds says, because that is a lower bound or an estimate."),
     row!(Jobs(|s| Some(&s.counts.scheduled))).of_state("scheduled").beside_ready("scheduled"),
     row!(Seconds(|s| s.next_scheduled.clone()))
         .in_json("next_scheduled_seconds")
         .in_metrics("pgwake_next_scheduled_seconds", "Time until the next scheduled job is due. Missing if none is scheduled."),
-    row!(Jobs(|s| Some(&s.counts.running))).of_state("running").in_check(3, "running", "running", no_limits),
+    row!(Jobs(|s| Some(&s.counts.running))).of_state("running").in_check(3, "running", no_limits),
     row!(Jobs(|s| Some(&s.counts.expired)))
         .in_json("expired")
-        .in_check(4, "expired", "expired leases", no_limits)
+        .in_check(4, "expired", no_limits)
         .in_metrics("pgwake_expired_leases", "Running jobs whose lease has expired.")
         .with_flag("pgwake_expired_leases_capped", "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
-    row!(Jobs(|s| Some(&s.counts.failed))).of_state("failed").beside_ready("failed").in_check(5, "failed", "failed", no_limits),
+    row!(Jobs(|s| Some(&s.counts.failed))).of_state("failed").beside_ready("failed").in_check(5, "failed", no_limits),
     row!(Count(|s| s.workers_alive().map(|alive| i64::try_from(*alive).unwrap_or(i64::MAX))))
         .in_json("workers_alive")
-        .in_check(2, WORKERS, "workers alive", no_limits)
+        .in_check(2, WORKERS, no_limits)
         .in_metrics("pgwake_workers_alive", "Workers with a heartbeat in the last 15 s, or 60 s if they use the SQL functions. A library's own limit counts for its workers."),
     row!(Share(|s| s.vitals.queue_usage.map(|share| Some(*share)))).of_server()
         .in_json("queue_usage")
-        .in_check(6, QUEUE_USAGE, "NOTIFY queue", |t| {
+        .in_check(6, QUEUE_USAGE, |t| {
             (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0)))
         })
         .in_metrics("pgwake_notification_queue_usage_ratio", "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail."),
     row!(Share(|s| s.vitals.claim_success.clone()))
         .in_json("claim_success_rate")
-        .in_check(7, CLAIM_SUCCESS, "claim success", no_limits)
+        .in_check(7, CLAIM_SUCCESS, no_limits)
         .in_metrics("pgwake_claim_success_rate", "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims."),
     row!(Seconds(|s| s.vitals.recovery_p95.clone()))
         .in_json("reconnect_recovery_seconds")
-        .in_check(9, RECOVERY, "recovery time", |t| tenfold(t.recovery_p95_s))
+        .in_check(9, RECOVERY, |t| tenfold(t.recovery_p95_s))
         .in_metrics("pgwake_reconnect_recovery_seconds", "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute."),
     row!(Reconnects(|s| s.vitals.reconnects.clone())).in_json("reconnects"),
     row!(Rate(|s| s.flow.arrived.clone()))
@@ -96,19 +96,19 @@ pub(crate) const TABLE: &[Row] = &[
         .in_metrics("pgwake_claim_error_ratio", "Share of claims in the last minute that the server refused. Missing without claims."),
     row!(Milliseconds(|s| s.vitals.claim_p99_ms.clone()))
         .in_json("claim_p99_ms")
-        .in_check(8, CLAIM_P99, "claim p99", |t| (Some(Range::up_to(t.claim_p99_ms)), None))
+        .in_check(8, CLAIM_P99, |t| (Some(Range::up_to(t.claim_p99_ms)), None))
         .in_metrics("pgwake_claim_p99_seconds", "How long the statement that claims jobs takes, p99 of the slowest worker."),
     row!(Share(|s| s.vitals.fallback_share.clone()))
         .in_json("fallback_share")
         .in_metrics("pgwake_fallback_ratio", "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs."),
     row!(Count(|s| s.notify_lock.map(|lock| i64::try_from(lock.waiters).unwrap_or(i64::MAX)))).of_server()
-        .in_check(10, "notify_waiters", "waiting commits", no_limits)
+        .in_check(10, "notify_waiters", no_limits)
         .in_metrics("pgwake_notify_lock_waiters", "Transactions that notified and wait to commit, because the server lets them commit one at a time."),
     row!(Seconds(|s| s.evidence.longest_transaction.clone())).of_server()
-        .in_check(11, "longest_transaction", "longest transaction", no_limits)
+        .in_check(11, "longest_transaction", no_limits)
         .in_metrics("pgwake_longest_transaction_seconds", "Age of the longest transaction of a client that this role may see, or 0.").or_zero(),
     row!(Share(|s| s.connections.map(|(used, most)| (*most > 0).then(|| *used as f64 / *most as f64)))).of_server()
-        .in_check(12, "connections", "connections", |_| (Some(Range::up_to(90.0)), None)).needing_sessions(),
+        .in_check(12, "connections", |_| (Some(Range::up_to(90.0)), None)).needing_sessions(),
 ];
 
 /// The figures of `check`, in the order of the performance data.

@@ -32,8 +32,6 @@ pub struct Finding {
     pub(crate) kind: Kind,
     /// The figure that this finding compares with a limit, if any. `check` applies that figure's ranges instead.
     pub figure: Option<&'static str>,
-    /// Completes "it fires when" in the manual's table of alerts.
-    pub(in crate::diagnosis) fires_when: &'static str,
     pub(in crate::diagnosis) judge: fn(Facts<'_>) -> Judged,
     pub(in crate::diagnosis) lasts: Lasts,
     pub(in crate::diagnosis) began: Began,
@@ -59,7 +57,6 @@ macro_rules! finding {
         name: $name:literal,
         title: $title:literal,
         when_over: $when_over:literal,
-        fires_when: $fires_when:literal,
         gauge: $gauge:expr,
         policy: $policy:expr,
         $($field:ident: $value:expr,)*
@@ -71,7 +68,6 @@ macro_rules! finding {
                 name: $name,
                 title: $title,
                 when_over: $when_over,
-                fires_when: $fires_when,
                 gauge: $gauge,
                 figure: $gauge.compared(),
                 policy: $policy,

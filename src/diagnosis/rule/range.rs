@@ -16,10 +16,6 @@ impl Range {
         Self { start: 0.0, end, inside: false }
     }
 
-    pub fn at_least(start: f64) -> Self {
-        Self { start, end: f64::INFINITY, inside: false }
-    }
-
     pub fn parse(text: &str) -> Result<Self, String> {
         let (inside, rest) = text.strip_prefix('@').map_or((false, text), |rest| (true, rest));
         let number = |part: &str| {

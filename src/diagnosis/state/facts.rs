@@ -24,7 +24,6 @@ pub struct Facts<'a> {
     pub heard: Option<Heard>,
     pub trend: Trend,
     /// What's already known about this sample and backlog.
-    #[doc(hidden)]
     pub memo: Option<&'a Memo>,
 }
 

@@ -108,7 +108,6 @@ pub struct Trend {
     /// Whether nearly all of the recent growth came at once.
     pub is_burst: bool,
     /// Whether `now` may still count seconds in which nothing got done.
-    #[doc(hidden)]
     pub has_stood: bool,
 }
 

@@ -91,13 +91,14 @@ impl Problems {
     }
 }
 
-/// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
-/// but where a finding compares a figure with a limit, the figure's ranges decide instead.
+/// [`check_listed`] in a database whose queues were all read.
+#[cfg(feature = "internals")]
 pub fn check(samples: &[Sample], tracker: &Watch, ranges: &Ranges) -> (Level, String) {
     check_listed(samples, Vec::new(), tracker, ranges)
 }
 
-/// Does what [`check`] does, in a database with more queues. `unread` describes those.
+/// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
+/// but where a finding compares a figure with a limit, the figure's ranges decide instead. `unread` describes further queues.
 pub(crate) fn check_listed(
     samples: &[Sample],
     unread: Vec<String>,

@@ -1,7 +1,7 @@
 //! The lines of configuration that tell pgwake that a problem is normal here.
 
 use crate::config::ignore::{NEVER, OF_TYPES, OF_WAITING_JOBS};
-use crate::config::limits::limits_table;
+use crate::config::limits_table;
 use crate::diagnosis::assessment::problem::{Problem, Stage};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::Level;

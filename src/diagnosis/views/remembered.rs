@@ -115,7 +115,7 @@ impl Schedule {
         let minutes = (gap_s * 2.0 / 60.0).round().max(1.0);
         let time =
             if minutes < 120.0 { format!("{minutes}m") } else { format!("{}h", (minutes / 60.0).round()) };
-        Some([crate::config::limits::limits_table(queue, job_type), format!("expect_every = \"{time}\"")])
+        Some([crate::config::limits_table(queue, job_type), format!("expect_every = \"{time}\"")])
     }
 }
 

@@ -70,16 +70,6 @@ pub fn document(keys: &Keymap) -> String {
     out
 }
 
-/// The manual's table of alerts.
-#[doc(hidden)]
-pub fn table() -> String {
-    let mut out = String::from("| alert | level | it fires when |\n|---|---|---|\n");
-    for Finding { name, level, fires_when, .. } in FINDINGS {
-        let _ = writeln!(out, "| [`{name}`](runbooks.md#{name}) | {} | {fires_when} |", level.word());
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,40 +1,20 @@
-//! Reads and feeds a watch without a clock. A sample is judged as of its arrival, unless time has passed in the watch.
+//! Reads a watch without a clock. A sample is judged as of its arrival, unless time has passed in the watch.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
-
 use super::Watch;
 use super::queue::QueueWatch;
 use crate::diagnosis::assessment::Assessment;
-use crate::diagnosis::assessment::alerts::{Change, State};
+use crate::diagnosis::assessment::alerts::State;
 use crate::diagnosis::assessment::headline::{Diagnosis, unless_disconnected};
 use crate::diagnosis::assessment::problem::Problem;
 use crate::diagnosis::rule::finding::Finding;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::{Curve, Series};
-use crate::model::{Backlog, LinkState, Reading, Sample};
+use crate::model::{LinkState, Reading, Sample};
 
 impl Watch {
-    /// Adds a sample, dated by the server's clock. `heard` is the wake-ups per second since the previous sample, or `None`
-    /// if nobody listens.
-    pub fn observe(&mut self, sample: &Sample, heard: Option<f64>) -> Vec<Change> {
-        let place = self.place_or_insert(&sample.queue);
-        self.queues[place].add_sample(
-            Arc::new(sample.clone()),
-            heard,
-            &self.rules,
-            since_1970(sample.taken_at),
-        )
-    }
-
-    /// Sets the figures of a queue that are read less often, dated by the server's clock.
-    pub fn set_backlog(&mut self, backlog: Backlog) {
-        let at = since_1970(backlog.taken_at);
-        self.add_backlog(backlog, at);
-    }
-
     pub(in crate::diagnosis) fn moment(&self, queue: &QueueWatch) -> Duration {
         queue.arrived().unwrap_or_default().max(self.now)
     }
@@ -83,8 +63,4 @@ impl Watch {
         }
         self.assessment(sample).problems.clone()
     }
-}
-
-fn since_1970(at: DateTime<Utc>) -> Duration {
-    Duration::from_millis(u64::try_from(at.timestamp_millis()).unwrap_or(0))
 }

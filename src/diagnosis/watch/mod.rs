@@ -6,6 +6,8 @@ mod kept_assessment;
 mod queue;
 mod reconnects;
 mod totals;
+#[cfg(feature = "internals")]
+mod without_clock;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;

@@ -9,38 +9,9 @@ mod fleet;
 mod named_queues;
 mod page;
 
-use std::time::Duration;
-
-pub use families::{FAMILIES, Family};
+#[cfg(feature = "internals")]
+pub use families::FAMILIES;
 pub(crate) use fleet::render_fleet;
 pub(crate) use page::render;
 
-use crate::config::Thresholds;
-use crate::diagnosis::Watch;
-use crate::model::Message;
-
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
-
-/// A watch whose output is a page of metrics.
-#[derive(Debug, Default)]
-pub struct Exporter(Watch);
-
-impl Exporter {
-    /// `fallback_s` is the fallback interval of the workers, in seconds.
-    pub fn new(limits: Thresholds, fallback_s: f64) -> Self {
-        Self(Watch::new(limits, fallback_s))
-    }
-
-    pub fn add(&mut self, event: Message, mono: Duration) {
-        self.0.add(event, mono);
-    }
-
-    /// Whether the database answers and the newest sample is fresh.
-    pub fn is_up(&self, mono: Duration) -> bool {
-        self.0.is_up(mono)
-    }
-
-    pub fn text(&self, mono: Duration) -> String {
-        render(&self.0, mono)
-    }
-}

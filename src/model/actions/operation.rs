@@ -351,7 +351,6 @@ pub struct Ended {
     #[serde(skip)]
     pub undo: Option<String>,
     /// For the running jobs of a give-up, which have no undo.
-    #[doc(hidden)]
     #[serde(skip)]
     pub next_steps: Vec<NextStep>,
     /// For [`Which::Listed`]: the jobs, without those that a stop or an error left untried.
@@ -360,7 +359,6 @@ pub struct Ended {
 }
 
 /// A command that a person may need after an operation.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NextStep {
     /// Goes before a colon and the command.

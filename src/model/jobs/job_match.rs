@@ -14,7 +14,6 @@ pub struct JobMatch {
     /// Display name of the job type.
     pub type_title: String,
     /// Only the jobs of this named queue.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub named_queue: Option<String>,
     pub workers: Option<Vec<String>>,

@@ -70,7 +70,6 @@ pub enum Intent {
         /// Whether to read the start of the payload.
         payload: bool,
     },
-    #[doc(hidden)]
     Payloads {
         queue: String,
         ids: Vec<String>,

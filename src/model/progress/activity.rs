@@ -55,11 +55,9 @@ pub struct Activity {
     /// `None` until the sample has been estimated.
     pub pace: Option<Pace>,
     /// By name. Empty unless the table is known to have several named queues.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub named_queues: Vec<crate::model::QueuePace>,
     /// The job that was seen to get most leases, although none of its runs had a result.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reclaimed: Option<crate::model::RetakenJob>,
     /// `None` if the age of the oldest ready job says it all.
@@ -80,7 +78,6 @@ pub struct Activity {
 }
 
 /// The jobs that came and went between two samples.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Turnover {
     pub(crate) seconds: f64,

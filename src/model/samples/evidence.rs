@@ -82,7 +82,6 @@ pub struct RowLocker {
 }
 
 /// The jobs that one transaction has locked, and what identifies its session.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HeldRows {
@@ -101,7 +100,6 @@ pub struct HeldRows {
     pub free_waited_s: Option<f64>,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HeldJob {

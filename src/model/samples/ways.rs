@@ -18,7 +18,6 @@ pub struct Ways {
     pub is_hand_written: bool,
     /// Whether each new job that is due sends a wake-up.
     pub always_wakes: bool,
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Served::is_table")]
     pub workers_serve: Served,
     pub rescue: Option<Rescue>,
@@ -45,7 +44,6 @@ pub struct Ways {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub holds_by_lock: bool,
     /// Whether that goes only for pgwake's worker. The application marks its jobs, so any other lock is in the way.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub only_drain_locks_rows: bool,
     /// Whether the table doesn't say when a lease ends.
@@ -160,7 +158,6 @@ impl Ways {
 }
 
 /// Parts of a job that the profile has no place for. Lists leave out their columns.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Unrecorded {
@@ -205,7 +202,6 @@ pub struct Rescue {
 }
 
 /// What a worker does with the lease of a job that has failed and will be retried.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum OnFailure {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Backlog, Note, Sample, Server};
+use crate::model::{Note, Sample, Server};
 
 /// A database of a fleet, or a server whose databases are listed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -71,8 +71,6 @@ pub enum OutageKind {
 pub struct Visit {
     pub server: Server,
     pub samples: Vec<Sample>,
-    /// Empty. The samples have the jobs by type.
-    pub backlogs: Vec<Backlog>,
     /// Why some queues aren't read.
     pub left_out: Vec<String>,
     /// Whether jobs have begun to wait, or a table has a new guess, so that a second look follows soon.

@@ -12,7 +12,6 @@ pub(crate) const POISON: &str = "poison";
 /// Number of jobs in a burst.
 pub(crate) const BURST: u64 = 1000;
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum InjectionStage {
@@ -25,7 +24,6 @@ pub enum InjectionStage {
 }
 
 /// What the demo did about a fault.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Injection {
     pub fault: Fault,

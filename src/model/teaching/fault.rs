@@ -79,20 +79,6 @@ impl Fault {
         Self::RestartFast,
     ];
 
-    /// Whether the dashboard's headline should report this fault.
-    pub fn is_trouble(self) -> bool {
-        !matches!(
-            self,
-            Self::ListenerDown
-                | Self::Burst
-                | Self::PauseProducers
-                | Self::StopWorker
-                | Self::CrashPublisher
-                | Self::Poison
-                | Self::StopScheduler
-        )
-    }
-
     /// The visible effect on the screen.
     pub fn expect(self) -> &'static str {
         match self {

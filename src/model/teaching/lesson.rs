@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::model::text_enum::text_enum;
-use crate::model::{Fault, Injection, InjectionStage, LessonScript};
+use crate::model::{Injection, LessonScript};
 
 text_enum! {
     name:
@@ -126,10 +126,8 @@ pub struct Guide {
     pub since: Option<DateTime<Utc>>,
     pub until: Option<DateTime<Utc>>,
     /// `None` for a lesson.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub injection: Option<Injection>,
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "LessonScript::is_empty")]
     pub script: LessonScript,
 }
@@ -143,10 +141,6 @@ pub struct Expected {
 
 impl Guide {
     /// Builds the guide for a fault. The dashboard ticks off the expected steps as it sees them happen.
-    pub fn of_fault(fault: Fault, what_happened: String) -> Self {
-        Self::of_injection(Injection::new(fault, InjectionStage::Done), what_happened)
-    }
-
     pub(crate) fn of_injection(injection: Injection, what_happened: String) -> Self {
         let checks = injection.checks().into_iter();
         Self {

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use crate::model::{ScanReason, Step, Who};
 
 /// The SQL behind a lesson's steps. Empty for a fault.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LessonScript {
     /// What the lesson's own sessions have done so far, oldest first.
@@ -20,7 +19,6 @@ pub struct LessonScript {
     pub hear: String,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LessonAction {
     /// The time of its step.
@@ -33,7 +31,6 @@ pub struct LessonAction {
 }
 
 /// What a lesson's session does from an action on.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SessionStage {

@@ -31,7 +31,6 @@ pub struct Reconnected {
 }
 
 /// A session that listened or claimed has ended, and no other has taken its place at once.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Departure {
@@ -49,7 +48,6 @@ pub struct Departure {
 }
 
 /// The sessions with one application and address that listen for a queue.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ListeningClient {
@@ -61,7 +59,6 @@ pub struct ListeningClient {
 }
 
 /// A session has begun that listens or claims, and it takes the place of none of the same client.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Arrival {
@@ -98,7 +95,6 @@ pub struct ClaimRates {
 }
 
 /// The claims behind claim success, as they were counted.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CountedClaims {
@@ -170,7 +166,6 @@ pub struct Clients {
     pub departures: Vec<Departure>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub arrivals: Vec<Arrival>,
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub listeners: Vec<ListeningClient>,
     /// Whether pgwake sees all sessions, and none was seen to listen for this queue.

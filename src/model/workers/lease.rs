@@ -46,7 +46,6 @@ impl Fencing {
 }
 
 /// What a table's number of attempts counts: `job.attempts_count` in a profile.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Counting {
@@ -98,7 +97,6 @@ pub struct Lease {
 }
 
 /// Evidence on whether a run is stuck, from its row and from earlier samples.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RunClues {

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use crate::model::{Holder, Lease, Reading};
 
 /// Only the first due rows are checked, so all figures are lower bounds. These jobs also count as ready.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RowLocks {

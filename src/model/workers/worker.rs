@@ -7,25 +7,35 @@ use crate::model::text_enum::text_enum;
 
 text_enum! {
     word:
+    /// Why a worker looks for jobs.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
+    #[non_exhaustive]
     pub enum ScanReason {
+        /// The worker has just started.
         #[default]
         Startup = "startup",
+        /// A wake-up arrived.
         Notify = "notify",
         /// No wake-up arrived during the fallback interval.
         Fallback = "fallback",
+        /// The worker listens again, and may have missed wake-ups.
         Reconnect = "reconnect",
     }
 }
 
+/// How a claim has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
+#[non_exhaustive]
 pub enum ClaimOutcome {
+    /// It got jobs.
     Got,
+    /// No job was due.
     Empty,
     /// Other sessions have locked all due rows.
     Contended,
+    /// The statement failed.
     Error,
 }
 
@@ -139,8 +149,10 @@ pub struct Percentiles {
 
 text_enum! {
     word:
+    /// Whether a worker holds back, to spare the server.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
+    #[non_exhaustive]
     pub enum BudgetState {
         /// The worker may claim more jobs in this period.
         #[default]

@@ -33,7 +33,7 @@ pub use settings::{ConninfoError, Secret, Setting, Source};
 use settings::{NOT_SHOWN, Settings, shown_name};
 pub use ssl::{Roots, Tls};
 
-use crate::model::KEYWORDS;
+use crate::model::{KEYWORDS, opaque};
 use crate::text::clean;
 
 /// Owners whose tables a powerful role may read.
@@ -45,9 +45,8 @@ pub struct TrustedOwners {
     pub remembered: Vec<String>,
 }
 
-/// Connection options of the command line.
+/// Where to connect, as psql takes it on its command line. What is left out comes from the environment.
 #[derive(Clone, Debug, Default)]
-#[warn(missing_docs)]
 pub struct Options {
     /// Connection string or database name.
     pub conninfo: Option<String>,
@@ -64,43 +63,43 @@ pub struct Options {
     pub listen: Option<String>,
 }
 
-/// Complete settings of a connection.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[warn(missing_docs)]
-pub struct Conninfo {
-    /// Hosts to try in order, at least one.
-    pub hosts: Vec<Endpoint>,
-    /// Role.
-    pub user: String,
-    /// Database.
-    pub dbname: String,
-    /// Encryption.
-    pub tls: Tls,
-    /// Time limit for each address of a host, including the login.
-    pub connect_timeout: Duration,
-    /// First part of application_name. The purpose of the session follows.
-    pub application_name: String,
-    /// Server settings for the session, in the form of the `options` keyword.
-    pub options: Option<String>,
-    /// Kind of server to accept: primary, standby, writable or any.
-    pub target: TargetSessionAttrs,
-    /// Owners whose tables even a powerful role may read.
-    pub trusted: TrustedOwners,
-    /// Warnings to show, one line each, for example about a password file that other users can read.
-    pub warnings: Vec<String>,
-    pub(super) network: Network,
-    /// The ways of logging in that `require_auth` accepts.
-    pub(super) methods: Vec<Method>,
-    /// The file that has the password, unless one was given or typed. It may not exist yet.
-    password_path: Option<PathBuf>,
-    /// Why that file couldn't be used for this connection.
-    pub(super) password_file_problem: Option<String>,
-    settings: Vec<Setting>,
-    listen: Option<Box<Conninfo>>,
-    origin: Option<origin::Origin>,
+opaque! {
+    /// Complete settings of a connection.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub struct Conninfo {
+        /// Hosts to try in order, at least one.
+        pub(crate) hosts: Vec<Endpoint>,
+        /// Role.
+        pub(crate) user: String,
+        /// Database.
+        pub(crate) dbname: String,
+        /// Encryption.
+        pub(crate) tls: Tls,
+        /// Time limit for each address of a host, including the login.
+        pub(crate) connect_timeout: Duration,
+        /// First part of application_name. The purpose of the session follows.
+        pub(crate) application_name: String,
+        /// Server settings for the session, in the form of the `options` keyword.
+        pub(crate) options: Option<String>,
+        /// Kind of server to accept: primary, standby, writable or any.
+        pub(crate) target: TargetSessionAttrs,
+        /// Owners whose tables even a powerful role may read.
+        pub(crate) trusted: TrustedOwners,
+        /// Warnings to show, one line each, for example about a password file that other users can read.
+        pub(crate) warnings: Vec<String>,
+        pub(super) network: Network,
+        /// The ways of logging in that `require_auth` accepts.
+        pub(super) methods: Vec<Method>,
+        /// The file that has the password, unless one was given or typed. It may not exist yet.
+        password_path: Option<PathBuf>,
+        /// Why that file couldn't be used for this connection.
+        pub(super) password_file_problem: Option<String>,
+        settings: Vec<Setting>,
+        listen: Option<Box<Conninfo>>,
+        origin: Option<origin::Origin>,
+    }
 }
 
-#[warn(missing_docs)]
 impl Conninfo {
     /// Merges all settings. In order of precedence: options, connection string, service file, environment, defaults.
     /// Errors are one line and never include a value that may contain a password.
@@ -264,7 +263,8 @@ impl Conninfo {
     }
 
     /// Settings in force, with the source of each, in the manual's order and without passwords.
-    pub fn settings(&self) -> &[Setting] {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn settings(&self) -> &[Setting] {
         &self.settings
     }
 
@@ -301,7 +301,7 @@ impl Conninfo {
     }
 
     /// Password file, if a password came from it.
-    pub fn pass_file(&self) -> Option<&Path> {
+    pub(crate) fn pass_file(&self) -> Option<&Path> {
         self.settings.iter().find_map(|setting| match &setting.source {
             Source::File(path) => Some(path.as_path()),
             _ => None,
@@ -317,22 +317,24 @@ impl Conninfo {
     }
 
     /// Settings of the LISTEN session: `--listen` if given, otherwise the main connection.
-    pub fn for_listening(&self) -> &Self {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn for_listening(&self) -> &Self {
         self.listen.as_deref().unwrap_or(self)
     }
 
     /// Settings of `--listen`, if given.
-    pub fn listen_mut(&mut self) -> Option<&mut Self> {
+    pub(crate) fn listen_mut(&mut self) -> Option<&mut Self> {
         self.listen.as_deref_mut()
     }
 
     /// Whether `--listen` was given.
-    pub fn listens_elsewhere(&self) -> bool {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn listens_elsewhere(&self) -> bool {
         self.listen.is_some()
     }
 
     /// Whether no host has a password.
-    pub fn is_without_password(&self) -> bool {
+    pub(crate) fn is_without_password(&self) -> bool {
         self.hosts.iter().all(|endpoint| endpoint.password.is_none())
     }
 
@@ -343,7 +345,8 @@ impl Conninfo {
     }
 
     /// Sets a password that a person has typed. The LISTEN session gets it too if it has the same role and no password.
-    pub fn set_password(&mut self, password: Secret) {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn set_password(&mut self, password: Secret) {
         if let Some(listen) = self.listen.as_deref_mut()
             && listen.user == self.user
             && listen.is_without_password()
@@ -360,12 +363,13 @@ impl Conninfo {
     }
 
     /// `user@host:port/database`, sanitized for display, without the password.
-    pub fn address(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn address(&self) -> String {
         self.address_at(&self.server())
     }
 
     /// `user@host:port/database` for one of several hosts. `endpoint` is its `host:port`.
-    pub fn address_at(&self, endpoint: &str) -> String {
+    pub(crate) fn address_at(&self, endpoint: &str) -> String {
         format!("{}@{}/{}", shown_name(&self.user), clean(endpoint), shown_name(&self.dbname))
     }
 

@@ -18,6 +18,7 @@ pub(crate) struct NamedJob {
 }
 
 impl Queue {
+    #[cfg(feature = "internals")]
     pub async fn find_to_change(&self, session: &Session, id: &str) -> Result<Option<ShownJob>, Error> {
         let mut named = self.named_jobs(session, &[id.to_owned()]).await?;
         Ok(named.found.remove(&0).map(|job| job.shown))

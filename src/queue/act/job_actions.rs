@@ -234,6 +234,7 @@ impl Queue {
         if action == JobAction::Release { types.audit } else { types.audit_actions }
     }
 
+    #[cfg(feature = "internals")]
     pub fn effect(&self, action: JobAction) -> String {
         let action = self.inner.library.action(action);
         let sentences: Vec<&str> =
@@ -278,6 +279,7 @@ impl Queue {
     }
 
     /// Changes the jobs that are still as they were shown. Skips locked rows, so it never waits for a worker.
+    #[cfg(feature = "internals")]
     pub async fn change(
         &self,
         session: &Session,

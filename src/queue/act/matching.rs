@@ -41,7 +41,8 @@ enum Candidates {
 }
 
 impl Queue {
-    /// Finds matching jobs among the first `limit` candidates for an action. The flag says whether there may be more.
+    /// The jobs of [`Queue::matching_jobs`]. The flag says whether there may be more.
+    #[cfg(feature = "internals")]
     pub async fn matching(
         &self,
         session: &Session,
@@ -53,7 +54,7 @@ impl Queue {
         Ok((found.jobs.into_iter().map(|matched| matched.job).collect(), found.more))
     }
 
-    /// Like [`Queue::matching`], with what a preview says about the jobs.
+    /// Finds matching jobs among the first `limit` candidates for an action, with what a preview says about them.
     pub(crate) async fn matching_jobs(
         &self,
         session: &Session,

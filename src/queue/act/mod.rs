@@ -10,7 +10,7 @@ mod saved;
 mod sql;
 mod undo;
 
-pub use job_actions::{Audit, Change, Changed, Outcomes};
+pub use job_actions::{Audit, Change};
 pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
 pub(crate) use matching::{Matched, Spared};
 pub(crate) use saved::{Restorable, SavedBatch, Saver, UndoColumns, UndoPlan};

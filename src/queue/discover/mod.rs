@@ -31,7 +31,7 @@ pub(super) use complete::Completed;
 pub use detect::open_all;
 pub(crate) use detect::{Found, find_queues, open_named};
 pub use open::{Problem, QueueError};
-pub use recognize::read_table_shape;
+pub use recognize::suggest_profile;
 pub(crate) use recognize::{Candidates, ChannelSigns, Draft, Revision, Seen, find_mistakes};
 pub(crate) use releases::{release_warnings, unsupported_releases};
 pub(crate) use skipped::Skipped;

@@ -25,20 +25,34 @@ use crate::queue::sql::{Description, LibraryBuilder, Statements, Types, column_n
 use crate::queue::{BATCH, IdSequence, Inner, Queue};
 use crate::text::{channel_problem, clean, quote_ident, quote_shell};
 
+/// A queue couldn't be opened.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum QueueError {
+    /// Its profile doesn't fit the database.
     #[error("queue {queue}: {problem}")]
-    Problem { queue: String, problem: Problem },
+    Problem {
+        /// The queue's name.
+        queue: String,
+        /// What doesn't fit.
+        problem: Problem,
+    },
+    /// The database of this name has none.
     #[error(
         "found no job queue in database {0}; create one with `pgwake migrate`, or describe yours with --profile FILE"
     )]
     NoQueue(String),
+    /// The connection failed, or PostgreSQL refused a statement.
     #[error(transparent)]
     Pg(#[from] Error),
-    /// A table only resembles a built-in profile that nobody has named. `difference` is there for a library's table.
+    /// A table only resembles a built-in profile that nobody has named.
     #[error("table {table} {}", describe_resemblance(.table, .difference.as_deref()))]
-    #[doc(hidden)]
-    Resembles { table: String, difference: Option<String> },
+    Resembles {
+        /// Its schema and name.
+        table: String,
+        /// How it differs, if it resembles a library's table.
+        difference: Option<String>,
+    },
 }
 
 fn describe_resemblance(table: &str, difference: Option<&str>) -> String {
@@ -76,22 +90,54 @@ impl QueueError {
 
 /// Reason why a profile doesn't fit a database. Names are quoted and cleaned.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Problem {
+    /// The schema or the table doesn't exist.
     #[error("{what} does not exist in database {database}; {todo}")]
-    Absent { what: String, database: String, todo: String },
+    Absent {
+        /// Which of them, and its name.
+        what: String,
+        /// The database's name.
+        database: String,
+        /// What a person can do.
+        todo: String,
+    },
     /// The library isn't in this database.
     #[error("no {library} table in this database: no table is named {table} and has the columns {columns}")]
-    NotFound { library: String, table: String, columns: String },
+    NotFound {
+        /// The library's name.
+        library: String,
+        /// The table that it would have.
+        table: String,
+        /// The columns by which that is known.
+        columns: String,
+    },
+    /// The table lacks columns that the profile names.
     #[error("table {table} has no column {missing}; it has {columns}")]
-    NoColumn { table: String, missing: String, columns: String },
+    NoColumn {
+        /// Its schema and name.
+        table: String,
+        /// Those that it lacks.
+        missing: String,
+        /// Those that it has.
+        columns: String,
+    },
+    /// The role may not read the table.
     #[error(
         "role {role} may not read {table}; ask for: grant usage on schema {schema} to {role}; grant select on {table} to {role}"
     )]
-    NoGrant { role: String, table: String, schema: String },
+    NoGrant {
+        /// The role's name.
+        role: String,
+        /// The table's schema and name.
+        table: String,
+        /// The schema alone.
+        schema: String,
+    },
 }
 
 impl Problem {
-    pub fn is_absent(&self) -> bool {
+    pub(crate) fn is_absent(&self) -> bool {
         matches!(self, Self::Absent { .. } | Self::NotFound { .. })
     }
 }

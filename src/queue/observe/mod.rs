@@ -31,7 +31,6 @@ pub(crate) use circumstances::audit_trail::AuditTrail;
 pub(crate) use circumstances::history::{HistoryPoint, HistoryWatch};
 pub(in crate::queue) use circumstances::lookups::look_up;
 pub(crate) use circumstances::names::NameSearch;
-pub use counts::first_groups::{CappedCounts, Claimable};
 pub(crate) use counts::groups::{Bucket, Class, Group, Groups, PageTally};
 #[cfg(test)]
 pub(crate) use counts::groups::{Errors, Kind};
@@ -67,6 +66,8 @@ pub(crate) use storage::places::{Places, StatePlaces};
 pub(crate) use storage::row_changes::{RowChanges, SinceVacuum};
 pub(super) use storage::scans::place_states;
 pub(crate) use workers::library_workers::Connected;
-pub use workers::own_workers::{server_now, workers};
+pub use workers::own_workers::server_now;
+#[cfg(feature = "internals")]
+pub use workers::own_workers::workers;
 pub use workers::step_reader::{StepReader, watch_workers};
 pub(crate) use workers::worker_history::{ReportedReconnect, WorkerPast, read_pasts};

@@ -31,6 +31,7 @@ pub(crate) fn builtin_where(is_wanted: impl Fn(&str) -> bool) -> Vec<Profile> {
     wanted.filter_map(|(name, _)| builtin(name)?.ok()).collect()
 }
 
+/// The built-in profile of this name, such as `jobs` or `outbox`. `None` if there is none.
 pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
     let (_, text) = BUILTIN.iter().find(|(known, _)| *known == name)?;
     Some(parse_strictly(text, name))

@@ -50,23 +50,27 @@ impl Layout {
 }
 
 impl Profile {
-    pub fn relation(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn relation(&self) -> String {
         qualified(&self.schema, &self.table)
     }
 
-    pub fn t(&self, column: &str) -> String {
+    pub(crate) fn t(&self, column: &str) -> String {
         format!("t.{}", quote_ident(column))
     }
 
-    pub fn status(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn status(&self) -> String {
         self.t(&self.columns.status)
     }
 
-    pub fn id(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn id(&self) -> String {
         self.t(&self.columns.id)
     }
 
-    pub fn run_at(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn run_at(&self) -> String {
         let run_at = self.t(&self.columns.run_at);
         match &self.columns.run_at_unset {
             Some(other) => format!("coalesce({run_at}, {})", self.t(other)),
@@ -76,23 +80,23 @@ impl Profile {
 
     /// Whether an expired job keeps its place among the waiting ones. It does in an outbox, so that the message that has waited
     /// longest is sent first. In other queues, its age counts from the end of the lease.
-    pub fn keeps_place(&self) -> bool {
+    pub(crate) fn keeps_place(&self) -> bool {
         self.attempts_count == AttemptsCount::Failures && self.has_lease()
     }
 
     /// Whether claims find waiting and expired jobs in separate indexes. A claim then adds no entry to the index of waiting jobs.
     /// Earlier versions of the schema have a single index for the jobs.
-    pub fn has_index_per_state(&self) -> bool {
+    pub(crate) fn has_index_per_state(&self) -> bool {
         self.keeps_place() || self.schema == "pgwake" && self.columns.started_at.is_some()
     }
 
     /// The expression that claims sort by.
-    pub fn claim_order(&self) -> String {
+    pub(crate) fn claim_order(&self) -> String {
         if self.keeps_place() { self.run_at() } else { self.due() }
     }
 
     /// When the next worker may take the job: the due time of a waiting job, or the end of a running job's lease.
-    pub fn due(&self) -> String {
+    pub(crate) fn due(&self) -> String {
         let Some(until) = &self.columns.locked_until else { return self.run_at() };
         // A message must be due and its lease expired. A missing lease counts as expired, as GREATEST ignores nulls.
         let until = if self.keeps_place() {
@@ -109,7 +113,8 @@ impl Profile {
         )
     }
 
-    pub fn live(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn live(&self) -> String {
         format!(
             "{} in ({}, {})",
             self.status(),
@@ -118,30 +123,31 @@ impl Profile {
         )
     }
 
-    pub fn is_ready(&self) -> String {
+    pub(crate) fn is_ready(&self) -> String {
         format!("{} = {}", self.status(), quote_literal(&self.states.ready))
     }
 
-    pub fn is_running(&self) -> String {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn is_running(&self) -> String {
         format!("{} = {}", self.status(), quote_literal(&self.states.running))
     }
 
     /// Like [`Profile::is_running`], but written so that no partial index on the state matches. With stale statistics,
     /// the planner would prefer such an index to the primary key and read every running job.
-    pub fn is_running_by_key(&self) -> String {
+    pub(crate) fn is_running_by_key(&self) -> String {
         format!("coalesce({}::text, '') = {}", self.status(), quote_literal(&self.states.running))
     }
 
-    pub fn is_done(&self) -> String {
+    pub(crate) fn is_done(&self) -> String {
         format!("{} = {}", self.status(), quote_literal(&self.states.done))
     }
 
-    pub fn is_failed(&self) -> String {
+    pub(crate) fn is_failed(&self) -> String {
         format!("{} = {}", self.status(), quote_literal(&self.states.failed))
     }
 
     /// Identifies a lease, as text, so that a worker that has lost its lease can't change the job.
-    pub fn token(&self) -> String {
+    pub(crate) fn token(&self) -> String {
         let c = &self.columns;
         match (self.fencing, &c.lease_token, &c.locked_by, &c.attempts) {
             (Fencing::Token, Some(token), _, _) => format!("{}::text", self.t(token)),

@@ -1,12 +1,14 @@
-//! Profiles describe tables that hold jobs: which columns and states they have, and which channel wakes their workers.
-//!
-//! Profiles are TOML. Some are built in, and a user's own file works the same way. Names in a profile are exact and
-//! always quoted in SQL. Only `queue` knows column names.
-//!
-//! There are two forms. One names columns. If it's *plain*, which means that it has the key `fencing`, pgwake's workers
-//! can claim the table's jobs. The other describes a [`Library`]'s tables in SQL, and only the library's own workers
-//! claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened, and
-//! pgwake's workers can use it if it says how a job is held and ended (`workable.rs`).
+//! A profile describes a table that holds jobs.
+
+// Profiles describe tables that hold jobs: which columns and states they have, and which channel wakes their workers.
+//
+// Profiles are TOML. Some are built in, and a user's own file works the same way. Names in a profile are exact and
+// always quoted in SQL. Only `queue` knows column names.
+//
+// There are two forms. One names columns. If it's *plain*, which means that it has the key `fencing`, pgwake's workers
+// can claim the table's jobs. The other describes a `Library`'s tables in SQL, and only the library's own workers
+// claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened, and
+// pgwake's workers can use it if it says how a job is held and ended (`workable.rs`).
 
 mod absent;
 mod action;
@@ -45,36 +47,23 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Fencing, JobState};
+use crate::model::{Fencing, JobState, opaque};
 use crate::text::{clean, quote_literal, sql_name, time_text};
 
 pub(in crate::queue) use absent::no_time;
 pub(crate) use action::Stop;
 pub(in crate::queue) use action::UndoSql;
-#[doc(hidden)]
-pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
 pub(in crate::queue) use assumed::Unknown;
 pub(in crate::queue) use attempt_limit::AttemptLimit;
-pub use builtin::builtin;
 pub(crate) use builtin::builtin_where;
-#[doc(hidden)]
-pub use builtin::{BUILTIN, all_builtin};
 pub(crate) use claim::{ClaimForm, ClaimPatterns};
 pub(in crate::queue) use error_form::ErrorForm;
-#[doc(hidden)]
-pub use expr::MAX_EXPIRIES;
 pub(in crate::queue) use hold::{Finish, Hold};
-pub use layout::AttemptsCount;
-#[doc(hidden)]
-pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS, toml_text};
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 pub(in crate::queue) use layout_work::WorkSql;
 pub(in crate::queue) use library::UnknownTimes;
-#[doc(hidden)]
-pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
 pub(crate) use like::add_older_releases;
-pub use parse::ProfileError;
 pub(in crate::queue) use partner::{FoundPartner, Partner};
 pub(in crate::queue) use sections::{BlockedSql, HistorySql, LookupSql, RecurringSql};
 pub(super) use shape::{COLUMNS, Code, Column, Index, Kind, Shape, literals};
@@ -88,41 +77,51 @@ pub(super) use vocabulary::{
 pub(in crate::queue) use work_writes::WorkWrites;
 pub(in crate::queue) use writes::{Transition, Written};
 pub(in crate::queue) use zero_time::FIRST_DUE_TIME;
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) use {
+    action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule},
+    builtin::{BUILTIN, all_builtin},
+    expr::MAX_EXPIRIES,
+    layout::AttemptsCount,
+    layout::Layout,
+    library::{JobSql, LeaseSql, Library, PausesSql, RowSource},
+};
 
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Profile {
-    /// The name of the queue on screens and in JSON.
-    pub name: String,
-    pub schema: String,
-    pub table: String,
-    /// The wake-up channel. Without one, workers find jobs only by the fallback scan.
-    pub channel: Option<String>,
-    pub fencing: Fencing,
-    pub attempts_count: AttemptsCount,
-    pub columns: Columns,
-    pub states: States,
-    /// For another library's tables, instead of columns and states.
-    #[serde(skip)]
-    pub library: Option<Box<Library>>,
-    /// Further wake-up channels, found in the database.
-    #[serde(skip)]
-    pub also: Vec<String>,
-    /// The queue to show if a table holds several; `None`: all of them.
-    #[serde(skip)]
-    pub only_queue: Option<String>,
-    /// Whether to skip this profile if its table doesn't exist, because nobody asked for it by name.
-    #[serde(skip)]
-    pub optional: bool,
-    /// All keys of a profile that names columns. `columns` and `states` have those that a worker needs.
-    #[doc(hidden)]
-    #[serde(skip)]
-    pub layout: Option<Box<Layout>>,
+// What an embedder can reach.
+pub use builtin::builtin;
+pub use parse::ProfileError;
+
+opaque! {
+    /// Describes a table that holds jobs. [`Profile::find`] and [`builtin()`] make one.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub struct Profile {
+        /// The name of the queue on screens and in JSON.
+        pub(crate) name: String,
+        pub(crate) schema: String,
+        pub(crate) table: String,
+        /// The wake-up channel. Without one, workers find jobs only by the fallback scan.
+        pub(crate) channel: Option<String>,
+        pub(crate) fencing: Fencing,
+        pub(crate) attempts_count: AttemptsCount,
+        pub(crate) columns: Columns,
+        pub(crate) states: States,
+        /// For another library's tables, instead of columns and states.
+        pub(crate) library: Option<Box<Library>>,
+        /// Further wake-up channels, found in the database.
+        pub(crate) also: Vec<String>,
+        /// The queue to show if a table holds several; `None`: all of them.
+        pub(crate) only_queue: Option<String>,
+        /// Whether to skip this profile if its table doesn't exist, because nobody asked for it by name.
+        pub(crate) optional: bool,
+        /// All keys of a profile that names columns. `columns` and `states` have those that a worker needs.
+        pub(crate) layout: Option<Box<Layout>>,
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Columns {
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) struct Columns {
     /// Primary key, of any type that casts from text.
     pub id: String,
     pub status: String,
@@ -153,7 +152,8 @@ pub struct Columns {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct States {
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) struct States {
     pub ready: String,
     pub running: String,
     pub done: String,
@@ -163,7 +163,8 @@ pub struct States {
 }
 
 impl Profile {
-    pub fn column_names(&self) -> Vec<String> {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn column_names(&self) -> Vec<String> {
         match (&self.library, self.layout.as_ref().filter(|_| !self.is_plain())) {
             (Some(library), _) => library.has.clone(),
             (None, Some(layout)) => layout.roles().map(|(_, name)| name.to_owned()).collect(),
@@ -276,7 +277,7 @@ impl Profile {
 
     /// Columns on which an operator needs UPDATE, because actions on jobs change them. They aren't known for another library's
     /// table.
-    pub fn changed_columns(&self) -> Vec<String> {
+    pub(crate) fn changed_columns(&self) -> Vec<String> {
         if self.library.is_some() {
             return Vec::new();
         }
@@ -344,16 +345,17 @@ impl Profile {
     }
 
     /// Whether pgwake's workers can claim jobs, because the table has columns for a lease.
-    pub fn has_lease(&self) -> bool {
+    pub(crate) fn has_lease(&self) -> bool {
         self.columns.locked_until.is_some()
     }
 
-    pub fn shows_leases(&self) -> bool {
+    pub(crate) fn shows_leases(&self) -> bool {
         self.has_lease() || self.library.is_some()
     }
 
     /// The table's status value for a waiting, running, failed or cancelled job. For a library's table, pgwake's own state name.
-    pub fn word(&self, state: JobState) -> &str {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn word(&self, state: JobState) -> &str {
         match state {
             _ if self.library.is_some() => state.word(),
             JobState::Running => &self.states.running,
@@ -399,7 +401,7 @@ impl Profile {
     }
 
     /// The name of the library that the table belongs to; `None` for a plain profile.
-    pub fn library_name(&self) -> Option<&str> {
+    pub(crate) fn library_name(&self) -> Option<&str> {
         self.library.as_ref().map(|l| l.library.as_str())
     }
 }

@@ -16,10 +16,13 @@ use super::{
 use crate::model::{Fencing, JobState};
 use crate::text::{channel_problem, clean, columns_of_row, did_you_mean};
 
+/// A profile can't be read, or has a mistake.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("profile {origin}: {problem}")]
 pub struct ProfileError {
+    /// Its name or its file.
     pub origin: String,
+    /// What's wrong, in one line.
     pub problem: String,
 }
 
@@ -27,7 +30,8 @@ pub struct ProfileError {
 const MOST_KEYS: usize = 64;
 
 impl Profile {
-    pub fn parse(text: &str, origin: &str) -> Result<Self, ProfileError> {
+    #[cfg_attr(feature = "internals", visibility::make(pub))]
+    pub(crate) fn parse(text: &str, origin: &str) -> Result<Self, ProfileError> {
         let fail = |problem: String| ProfileError { origin: clean(origin), problem };
         let unreadable = |e: toml::de::Error| {
             let line = e.span().map(|s| text[..s.start.min(text.len())].matches('\n').count() + 1);

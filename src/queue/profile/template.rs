@@ -64,19 +64,19 @@ const LONGEST_PIECE: usize = 1 << 16;
 
 impl Profile {
     /// Whether each queue has its own table, named after it.
-    pub fn has_table_per_queue(&self) -> bool {
+    pub(crate) fn has_table_per_queue(&self) -> bool {
         let queue = self.library.as_ref().and_then(|l| l.job.queue.as_deref());
         queue.is_some_and(|q| q.contains("{*}"))
     }
 
     /// The table's name as a LIKE pattern.
-    pub fn table_pattern(&self) -> String {
+    pub(crate) fn table_pattern(&self) -> String {
         let escaped = self.table.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_");
         escaped.replacen('*', "%", 1)
     }
 
     /// Fills in this profile for a detected table. `None` if the table's name doesn't match.
-    pub fn for_table(&self, schema: &str, table: &str) -> Option<Self> {
+    pub(crate) fn for_table(&self, schema: &str, table: &str) -> Option<Self> {
         let star = self.find_star(table).or((self.table == table).then_some(""))?;
         // These would end a quoted name or a literal.
         if star.contains(['"', '\'', '\\', '{', '}', '\0']) {
@@ -99,7 +99,7 @@ impl Profile {
     }
 
     /// The name that distinguishes `found` from this profile's other tables: the text matched by `*`, or the schema.
-    pub fn distinct_name(&self, found: &Self) -> String {
+    pub(crate) fn distinct_name(&self, found: &Self) -> String {
         let star = self.find_star(&found.table).map(|star| star.trim_end_matches('_'));
         star.unwrap_or(&found.schema).to_owned()
     }

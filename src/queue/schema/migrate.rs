@@ -10,8 +10,10 @@ use tokio::time::sleep;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+#[cfg(feature = "internals")]
+pub use files::migrations;
 use files::{CREATE_HISTORY, LAST_GROUPED, MIGRATIONS, Migration, SCHEMA, to_ascii};
-pub use files::{migration_script, migrations, newest_version};
+pub use files::{migration_script, newest_version};
 pub(crate) use open_functions::OpenFunctions;
 pub(crate) use recognize::Recognized;
 

@@ -2,11 +2,12 @@
 
 mod migrate;
 
-pub use migrate::{
-    Migrated, create_queue, migrate, migration_blockers, migration_script, migrations, newest_version,
-    schema_version,
-};
+#[cfg(feature = "internals")]
+pub use migrate::migrations;
 pub(crate) use migrate::{OpenFunctions, Recognized};
+pub use migrate::{
+    create_queue, migrate, migration_blockers, migration_script, newest_version, schema_version,
+};
 
 /// SQL that creates one role for watching queues and one for acting on them, each with as few rights as possible.
 pub const ROLES: &str = include_str!("roles.sql");

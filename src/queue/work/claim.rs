@@ -17,7 +17,6 @@ use crate::queue::{Mark, Queue};
 
 /// A claimed job, as the handler gets it.
 #[derive(Clone, Debug, PartialEq)]
-#[warn(missing_docs)]
 pub struct Job {
     /// The queue's name.
     pub queue: String,
@@ -32,8 +31,7 @@ pub struct Job {
     pub job_type: String,
     /// Raw JSON text, not sanitized for display.
     pub payload: String,
-    /// Whether the payload was too large to be sent with the claim. A worker fetches it with [`Queue::payload`] before its
-    /// handler gets the job.
+    /// Whether the payload has yet to be fetched, because it's large. That's done before a handler gets the job.
     pub is_payload_missing: bool,
     /// Message key, if the table has one.
     pub key: Option<String>,
@@ -49,7 +47,7 @@ pub struct Job {
     pub was_expired: bool,
     /// Whether the job was scheduled or is a retry, so that no wake-up announced it.
     pub was_scheduled: bool,
-    /// Why the scan that found this job began. `None` if the job was claimed directly through `Queue`.
+    /// Why the scan that found this job began.
     pub reason: Option<ScanReason>,
 }
 
@@ -241,6 +239,7 @@ impl Queue {
     /// Claims up to `request.limit` due jobs. In a table that counts crashes, at most one of them is a
     /// [suspect](Claim::suspects). If the session is lost, the server may have claimed jobs or may still do so: see
     /// [`Queue::undo_claim`].
+    #[cfg(feature = "internals")]
     pub async fn claim_with(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
         let mut claim = self.claim_unsuspected(session, request).await?;
         let most = if self.profile().counts_crashes() { 1 } else { request.limit };

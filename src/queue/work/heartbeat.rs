@@ -58,6 +58,7 @@ pub async fn has_workers(session: &Session) -> Result<bool, Error> {
 }
 
 /// Inserts or updates a worker's row. The server sets `started_at` and `seen_at`.
+#[cfg(feature = "internals")]
 pub async fn upsert_worker(session: &Session, w: &WorkerRow) -> Result<(), Error> {
     write_heartbeat(session, w, None).await.map(drop)
 }

@@ -32,10 +32,13 @@ pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue};
 pub use enqueue::NewJob;
 pub use finish::{Failure, Giveback};
 pub use finished::Finished;
+#[cfg(feature = "internals")]
+pub use heartbeat::upsert_worker;
 pub(crate) use heartbeat::{HeartbeatAnswer, write_heartbeat};
-pub use heartbeat::{Load, delete_worker, has_workers, read_load, upsert_worker};
+pub use heartbeat::{Load, delete_worker, has_workers, read_load};
 pub use lost_claims::LostClaim;
 pub(super) use postponed::Postponed;
+#[cfg(feature = "internals")]
 pub use prune::Pruned;
 pub(crate) use reconnects::{NumberedOutage, write_reconnects};
 pub(crate) use row_lock::{Locked, Waiter, read_waiters};

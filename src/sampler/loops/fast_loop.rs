@@ -370,8 +370,8 @@ impl Sampler {
         stretch_interval(self.setup.sampling.interval, self.recent_ms, &self.pacer)
     }
 
-    /// Samples until stopped, and reconnects whenever the session is lost. `intervals` delivers the user's changes to
-    /// the sampling interval.
+    /// Announces the server, and keeps sampling.
+    #[cfg(feature = "internals")]
     pub async fn run(
         self,
         sink: Arc<dyn MessageSink>,
@@ -382,7 +382,8 @@ impl Sampler {
         Box::pin(self.keep_sampling(sink, intervals, stop)).await;
     }
 
-    /// Does what [`Sampler::run`] does, for a sink that knows the server already.
+    /// Samples until stopped, and reconnects whenever the session is lost. `intervals` delivers the user's changes to
+    /// the sampling interval. The sink knows the server already.
     pub(super) async fn keep_sampling(
         mut self,
         sink: Arc<dyn MessageSink>,

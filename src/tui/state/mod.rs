@@ -55,17 +55,20 @@ pub(super) use listing::tiles::Tile;
 pub(super) use listing::tracks::{Columns, Load, Track, Tracks};
 pub use listing::{lists, selection, sessions, table};
 pub use log::events;
+#[cfg(feature = "internals")]
+pub use past::history;
 pub(crate) use past::memory::Memory;
+pub use past::playback;
 pub use past::playback::Playing;
 pub use past::time::Past;
-pub use past::{history, playback};
 pub use setup::{FleetPart, Setup, WorkerSetup};
 pub(super) use shown_row::ShownRow;
 pub use update::update;
 pub(super) use workers_page::{WORKERS_PAGE, tab_of};
 pub use world::{QueueState, World};
 
-pub use crate::model::Screen;
+#[cfg_attr(feature = "internals", visibility::make(pub))]
+pub(crate) use crate::model::Screen;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -257,6 +260,7 @@ impl App {
         self.frozen.as_ref().map(|f| now.mono.saturating_sub(f.1.mono))
     }
 
+    #[cfg(test)]
     pub fn past(&self) -> &Past {
         &self.past
     }
@@ -347,9 +351,7 @@ impl App {
                 List::Types | List::Recurring | List::Causes | List::Jobs | List::Leases
             ),
             Scope::Jobs => self.list() == List::Jobs,
-            Scope::Sets | Scope::Running | Scope::Failed => {
-                self.offers(Scope::Leases) || self.screen == Screen::Jobs
-            }
+            Scope::Sets => self.offers(Scope::Leases) || self.screen == Screen::Jobs,
             Scope::OneJob => matches!(self.list(), List::Jobs | List::Leases),
             Scope::Sessions => self.screen == Screen::Sessions || self.session_of_problem().is_some(),
             Scope::WakeUps => self.screen == Screen::WakeUps,

@@ -8,13 +8,14 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use rustix::fs::{Access, access};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::handler::{Handler, HandlerError};
+use super::handler::{AnyHandler, HandlerError};
 use super::output::{Output, TRIAL_OUTPUT, Tail, read_tail, text_of};
 use super::process_group::{self, Groups};
 use super::row_file;
@@ -100,11 +101,6 @@ impl Exec {
         words.collect::<Vec<_>>().join(" ")
     }
 
-    /// How many commands are running. A command counts until its whole process group has exited.
-    pub fn running(&self) -> usize {
-        self.groups.len()
-    }
-
     /// Kills all running commands at once, with their process groups. Call it before the process exits.
     pub fn kill_all(&self) {
         self.groups.kill_all();
@@ -138,7 +134,7 @@ impl Exec {
     }
 }
 
-impl Handler for Exec {
+impl Exec {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
         let trial = TRIAL_OUTPUT.try_with(Output::clone).ok();
         let mut command = self.command(&job, if trial.is_some() { Stdio::piped() } else { Stdio::null() });
@@ -176,17 +172,31 @@ impl Handler for Exec {
         };
         outcome_of(ended.unwrap_or_else(|error| Err(error.into())), &tail)
     }
+}
+
+impl AnyHandler for Exec {
+    fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>> {
+        Box::pin(self.handle(job))
+    }
+
+    fn types(&self) -> &[String] {
+        &[]
+    }
+
+    fn is_practice(&self) -> bool {
+        false
+    }
 
     fn runs_command(&self) -> bool {
         true
     }
 
-    fn command_deadline(&self) -> Option<Duration> {
+    fn time_limit(&self) -> Option<Duration> {
         self.deadline
     }
 
-    async fn wait_for_leftovers(&self) {
-        self.groups.wait_until_empty().await;
+    fn wait_for_leftovers(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.groups.wait_until_empty())
     }
 }
 

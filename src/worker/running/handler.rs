@@ -44,12 +44,12 @@ impl HandlerError {
     }
 
     /// Whether the job is deferred, so that the attempt doesn't count. Also true for an unknown job type.
-    pub fn is_later(&self) -> bool {
+    pub(crate) fn is_later(&self) -> bool {
         self.kind != Kind::Failed
     }
 
     /// Whether the handler doesn't know the type of the job.
-    pub fn is_unknown_type(&self) -> bool {
+    pub(crate) fn is_unknown_type(&self) -> bool {
         self.kind == Kind::UnknownType
     }
 }
@@ -73,18 +73,6 @@ pub trait Handler: Send + Sync + 'static {
         false
     }
 
-    /// Whether it passes its jobs to an [`Exec`](crate::worker::Exec), which needs the whole row of a hand-written table.
-    #[doc(hidden)]
-    fn runs_command(&self) -> bool {
-        false
-    }
-
-    /// The deadline of its [`Exec`](crate::worker::Exec), which replaces the time limit of a job under a row lock.
-    #[doc(hidden)]
-    fn command_deadline(&self) -> Option<Duration> {
-        None
-    }
-
     /// Waits until anything that cancelled handlers left running, such as child processes, has exited. The worker calls
     /// this at shutdown, before it gives unfinished jobs back.
     fn wait_for_leftovers(&self) -> impl Future<Output = ()> + Send {
@@ -92,12 +80,14 @@ pub trait Handler: Send + Sync + 'static {
     }
 }
 
-/// A type-erased [`Handler`], so that the worker isn't compiled once per handler type.
-pub(crate) trait AnyHandler: Send + Sync {
+/// What the worker asks of a [`Handler`], or of a command. It's type-erased, so that the worker is compiled once.
+pub trait AnyHandler: Send + Sync {
     fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>>;
     fn types(&self) -> &[String];
     fn is_practice(&self) -> bool;
+    /// A command needs the whole row of a hand-written table.
     fn runs_command(&self) -> bool;
+    /// A command's deadline replaces the time limit of a job under a row lock.
     fn time_limit(&self) -> Option<Duration>;
     fn wait_for_leftovers(&self) -> BoxFuture<'_, ()>;
 }
@@ -116,11 +106,11 @@ impl<H: Handler> AnyHandler for H {
     }
 
     fn runs_command(&self) -> bool {
-        Handler::runs_command(self)
+        false
     }
 
     fn time_limit(&self) -> Option<Duration> {
-        self.command_deadline()
+        None
     }
 
     fn wait_for_leftovers(&self) -> BoxFuture<'_, ()> {

@@ -29,10 +29,6 @@ const PIPE_TIMEOUT: Duration = Duration::from_millis(100);
 pub(crate) struct Groups(watch::Sender<HashSet<Pid>>);
 
 impl Groups {
-    pub(crate) fn len(&self) -> usize {
-        self.0.borrow().len()
-    }
-
     pub(super) async fn wait_until_empty(&self) {
         let _ = self.0.subscribe().wait_for(HashSet::is_empty).await;
     }

@@ -59,7 +59,7 @@ impl Run {
                 self.scan_all(reason, Instant::now());
             }
             // Every failed reconnect attempt reports `Down` again, so count only the first.
-            ListenState::Down(_) if self.listening.generation > 0 && !self.listening.is_lost => {
+            ListenState::Down if self.listening.generation > 0 && !self.listening.is_lost => {
                 self.listening.is_lost = true;
                 self.listening.reconnects += 1;
             }

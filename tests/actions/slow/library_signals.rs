@@ -6,6 +6,7 @@ use pgwake::queue::profile::{BUILTIN, Profile};
 use crate::support;
 use crate::support::library::{database_of, the_one};
 use crate::support::listening::{Listening, config};
+use crate::support::one_sample::figures;
 use crate::support::queue::{ask, release_expired, run, session};
 
 /// The TOML text of River's built-in profile.
@@ -87,14 +88,15 @@ async fn pausing_uses_the_pause_tables_of_river_and_solid_queue() {
         let client = db.connect().await;
         let session = session(&db).await;
         let queue = the_one(&session, library).await;
-        assert_eq!(queue.claimable(&session, 100).await.unwrap().jobs, 5);
+        assert_eq!(figures(&db)["ready"]["value"], 5);
         assert!(queue.set_paused(&session, "default", Some("me")).await.unwrap());
         assert!(!queue.set_paused(&session, "default", Some("me")).await.unwrap(), "only once");
         assert_eq!(ask(&client, &format!("select count(*) from {table}")).await.as_deref(), Some("1"));
         let pauses = queue.pauses(&session).await.unwrap();
         assert!(pauses[0].covers("default/mail") && !pauses[0].covers("defaults"), "{pauses:?}");
-        let left = queue.claimable(&session, 100).await.unwrap();
-        assert_eq!((left.jobs, left.oldest, left.more), (0, None, false));
+        let left = figures(&db);
+        assert_eq!(left["paused"]["value"], 5, "{left}");
+        assert!(left["oldest_ready_job_age_seconds"]["value"].is_null(), "{left}");
         assert!(queue.set_paused(&session, "default", None).await.unwrap());
         assert_eq!(queue.pauses(&session).await.unwrap(), []);
     }

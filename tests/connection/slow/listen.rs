@@ -246,7 +246,7 @@ async fn the_listener_retries_with_backoff_until_the_server_is_back() {
             (all.iter().filter(|l| is_retry(l)).count() >= 4).then_some(all)
         })
         .await;
-    assert!(matches!(listening.now(), ListenState::Down(_)));
+    assert!(matches!(listening.now(), ListenState::Down));
     let Listen::Down { loss, .. } = &told[1] else { panic!("{told:?}") };
     assert_eq!(loss.sqlstate.as_deref(), Some("57P01"));
     for (n, retry) in told[2..6].iter().enumerate() {

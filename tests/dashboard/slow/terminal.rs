@@ -74,19 +74,19 @@ fn program() {
         ascii: false,
         bell: std::env::var(MODE).as_deref() == Ok("ring"),
         colours: Colours::True,
-        // The recorder runs on the drawing thread, so it can cause a panic there.
-        recorder: Some(Box::new(|stamped| {
-            if let Message::Note(note) = &stamped.event {
-                assert_ne!(note.text, "break", "a fault on the drawing thread");
-            }
-        })),
         ..ScreenOptions::from_env(Instant::now())
     };
+    // The recorder runs on the drawing thread, so it can cause a panic there.
+    let recorder = Box::new(|stamped: pgwake::model::Stamped| {
+        if let Message::Note(note) = &stamped.event {
+            assert_ne!(note.text, "break", "a fault on the drawing thread");
+        }
+    });
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let mut setup = fixtures::setup();
     // Stale figures would be an alert of their own.
     setup.thresholds.stale_s = 3600.0;
-    let left = runtime.block_on(event_loop::run(setup, events, intents, options));
+    let left = runtime.block_on(event_loop::run(setup, events, intents, recorder, options));
     match left {
         Ok(()) => println!("LEFT"),
         Err(e) => println!("FAILED {e}"),

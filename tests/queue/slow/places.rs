@@ -6,7 +6,7 @@ use crate::support::queue::{
 };
 use pgwake::postgres::{Purpose, Session};
 use pgwake::queue::profile::Profile;
-use pgwake::queue::{ClaimRequest, JobFilter, Mark, Queue, create_queue, migrate, read_table_shape};
+use pgwake::queue::{ClaimRequest, JobFilter, Mark, Queue, create_queue, migrate, suggest_profile};
 use tokio_postgres::Client;
 
 /// Test messages. The numbers are seconds since creation, since the next attempt was due, and since the lease expired.
@@ -51,7 +51,7 @@ async fn every_outbox() -> (Db, Session, Vec<Queue>) {
     let session = session(&db).await;
     create_queue(&session_for(&db, Purpose::Command).await, "events", true).await.unwrap();
     run(&db.connect().await, DESCRIBED).await;
-    let suggested = read_table_shape(&session, "public.messages").await.unwrap().unwrap().suggest().toml;
+    let suggested = suggest_profile(&session, "public.messages").await.unwrap().unwrap().toml;
     let outbox = Profile::find("outbox").unwrap();
     let events = Profile { name: "events".into(), table: "events".into(), ..outbox.clone() };
     let mut queues = Vec::new();

@@ -57,7 +57,7 @@ pub(crate) use revision::{Revision, Seen};
 pub(in crate::queue) use sample::ServerTime;
 pub(super) use sample::sampled_rows;
 pub(super) use states::read_words;
-pub use suggest::read_table_shape;
+pub use suggest::suggest_profile;
 pub(super) use text_times::find_forms;
 pub(super) use waiting::Waiting;
 

@@ -4,7 +4,7 @@ use super::assumed::AssumedZone;
 use super::evidence::Evidence;
 use super::offsets;
 use super::probe::Probe;
-use crate::config::limits::limits_table;
+use crate::config::limits_table;
 use crate::model::JobState;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::{Clock, Column, Library, Profile, Shape};

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::question::{Detail, Question, Rows, Wanted};
 use super::subcounts::EXPIRED;
-use super::sums::{Share, sum_by_cause, sum_by_type};
-use crate::model::{ByType, Causes, JobState, as_age};
+use super::sums::{Share, sum_by_type};
+use crate::model::{ByType, JobState};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::plans::{Part, figures_of};
@@ -25,16 +25,6 @@ pub struct CappedCounts {
     pub blocked: Option<(u64, bool)>,
     /// Execution time on the server.
     pub took: Duration,
-}
-
-/// Ready jobs that aren't paused: their number, whether there are more, and seconds since the oldest became due.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Claimable {
-    pub jobs: u64,
-    pub more: bool,
-    pub oldest: Option<f64>,
-    /// Whether the search stopped at a limit before it could find the oldest job.
-    pub is_cut: bool,
 }
 
 impl Queue {
@@ -85,38 +75,5 @@ impl Queue {
         let sums = sum_by_type(&Vec::from_iter(found.groups.iter().map(Share::whole)));
         let more = found.is_cut(&question, state) || self.may_miss(state);
         Ok(ByType { seen: sums.seen.min(limit.unsigned_abs()), more, ..sums })
-    }
-
-    /// Groups the newest `limit` failed jobs, and the first that wait for a retry, by their error.
-    pub async fn causes(&self, session: &Session, limit: i64) -> Result<Causes, Error> {
-        self.ensure_listed(JobState::Failed)?;
-        let limit = limit.unsigned_abs();
-        let mut question = Question::default();
-        for state in JobState::WITH_FAILURES {
-            if !self.inner.missing.lacks_state(state) {
-                question.wanted.push(Wanted { state, rows: Rows::First(limit), detail: Detail::Errors });
-            }
-        }
-        let found = self.groups(session, &question).await?;
-        let sums = sum_by_cause(&Vec::from_iter(found.groups.iter().map(Share::whole)));
-        let more = found.is_cut(&question, JobState::Failed) || self.may_miss(JobState::Failed);
-        Ok(Causes { seen: found.jobs(JobState::Failed).min(limit), more, ..sums })
-    }
-
-    /// Counts the jobs that aren't paused among the first `cap` ready ones.
-    pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
-        self.ensure_shown(Part::Ready)?;
-        let first = Question::about(JobState::Ready, Rows::First(cap.unsigned_abs()), Detail::Count);
-        let question = Question { tells_paused: true, ..first };
-        let found = self.groups(session, &question).await?;
-        let open = found.groups.iter().find(|group| !group.class.is_paused);
-        let oldest = as_age(open.and_then(|group| group.waited_s));
-        let more = found.is_cut(&question, JobState::Ready);
-        Ok(Claimable {
-            jobs: open.map_or(0, |group| group.jobs).min(cap.unsigned_abs()),
-            more,
-            oldest,
-            is_cut: more && (oldest.is_none() || self.inner.missing.has(Part::ReadyOrder)),
-        })
     }
 }

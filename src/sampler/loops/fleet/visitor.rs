@@ -150,7 +150,7 @@ impl Reader for Visitor<'_> {
         let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits || has_new_guess;
         let left_out = self.left_out.clone();
         let server = catalog.known.server.clone();
-        Ok(Some(Visit { server, samples, backlogs: Vec::new(), left_out, looks_again }))
+        Ok(Some(Visit { server, samples, left_out, looks_again }))
     }
 }
 

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 pub(crate) use super::column_names::ColumnName;
 pub(crate) use super::queue_lines::QueueColumn;
-pub use super::rows::EXPIRY;
 pub(crate) use super::rows::{
     CauseColumn, EventColumn, JobColumn, LeaseColumn, ScheduleColumn, SessionColumn, TypeColumn,
     WorkerColumn,

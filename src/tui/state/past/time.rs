@@ -54,6 +54,7 @@ impl Past {
         self.backlogs.retain(|name, _| !queues.contains(name));
     }
 
+    #[cfg(test)]
     pub fn bytes(&self) -> usize {
         self.samples.values().chain(self.backlogs.values()).map(History::bytes).sum()
     }

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use super::hits::{Hit, Hits};
 use super::slices::{Slice, Slicer};
 use super::unjudged::{Among, Unjudged};
-use crate::model::{Cause, JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
+use crate::model::{Cause, JobMatch, JobRow, JobState, SearchProgress, Sums, Trouble};
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::observe::capabilities::records::Fact;
@@ -99,10 +99,11 @@ pub(crate) struct Search {
 
 impl Queue {
     /// Lists at most `limit` jobs of each state that match. Of the finished jobs, it reads about the newest `among`.
+    #[cfg(feature = "internals")]
     pub async fn jobs(
         &self,
         session: &Session,
-        query: &JobQuery,
+        query: &crate::model::JobQuery,
         among: i64,
         limit: i64,
     ) -> Result<Vec<JobRow>, Error> {
