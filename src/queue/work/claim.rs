@@ -314,7 +314,7 @@ impl Queue {
             Err(e) if e.is_about_a_row() => self.claim_singly(session, required(pick)?, values, e).await?,
             claimed => claimed?,
         };
-        self.inner.upcoming.note_claim(claim.jobs.len() >= request.limit);
+        self.inner.upcoming.note_claim(claim.jobs.len() >= request.limit, claim.took);
         if looks_for_postponed && claim.jobs.len() < request.limit {
             postponed.forget_due(now);
         }

@@ -84,7 +84,10 @@ impl Queue {
             return Ok(locked);
         }
         let locked = self.begin_job(session, lock, values).await?;
-        upcoming.note_claim(matches!(locked, Locked::Job(_)));
+        match &locked {
+            Locked::Job(claim) => upcoming.note_claim(true, claim.took),
+            _ => upcoming.note_claim(false, Duration::ZERO),
+        }
         Ok(locked)
     }
 

@@ -17,8 +17,10 @@ use crate::queue::{Mark, Queue};
 
 /// So many full claims in a row suggest a backlog.
 const FULL_CLAIMS: u32 = 3;
-/// A shorter list isn't used. Claims are cheap then, and see each new job at once.
+/// A shorter list isn't used if claims are quick without it, because those see each new job at once.
 const FEWEST: usize = 100;
+/// The server's time for such a claim. A slower one passes over thousands of rows.
+const QUICK: Duration = Duration::from_millis(2);
 const MOST: usize = 20_000;
 /// A job that belongs before the listed ones waits this long at most, unless reading the list is slow.
 const LASTS: Duration = Duration::from_secs(3);
@@ -35,6 +37,8 @@ struct List {
     ids: VecDeque<String>,
     read_again_at: Option<Instant>,
     full_claims: u32,
+    /// The claims since the last quick one.
+    slow_claims: u32,
 }
 
 impl Upcoming {
@@ -62,8 +66,9 @@ impl Upcoming {
     }
 
     /// Takes the outcome of a claim without the list.
-    pub(super) fn note_claim(&self, was_full: bool) {
+    pub(super) fn note_claim(&self, was_full: bool, took: Duration) {
         let mut list = self.0.lock();
+        list.slow_claims = if took < QUICK { 0 } else { list.slow_claims.saturating_add(1) };
         list.full_claims = if was_full { list.full_claims.saturating_add(1) } else { 0 };
     }
 
@@ -78,7 +83,8 @@ impl Upcoming {
 
     fn replace(&self, ids: VecDeque<String>, began: Instant) {
         let mut list = self.0.lock();
-        list.ids = if ids.len() < FEWEST { VecDeque::new() } else { ids };
+        let is_needed = ids.len() >= FEWEST || list.slow_claims >= FULL_CLAIMS;
+        list.ids = if is_needed { ids } else { VecDeque::new() };
         list.read_again_at = Some(Instant::now() + LASTS.max(began.elapsed() * TIMES_ITS_COST));
     }
 }
@@ -119,8 +125,12 @@ mod tests {
     use super::*;
 
     fn listed(jobs: usize) -> Upcoming {
+        listed_after(Duration::ZERO, jobs)
+    }
+
+    fn listed_after(claim_takes: Duration, jobs: usize) -> Upcoming {
         let upcoming = Upcoming::default();
-        (0..FULL_CLAIMS).for_each(|_| upcoming.note_claim(true));
+        (0..FULL_CLAIMS).for_each(|_| upcoming.note_claim(true, claim_takes));
         assert!(upcoming.is_due(Instant::now()));
         upcoming.replace((0..jobs).map(|id| id.to_string()).collect(), Instant::now());
         upcoming
@@ -145,7 +155,8 @@ mod tests {
     }
 
     #[test]
-    fn a_few_jobs_are_claimed_without_a_list() {
+    fn a_few_jobs_get_a_list_only_if_claims_are_slow() {
         assert!(listed(FEWEST - 1).first(1, 0).is_empty());
+        assert_eq!(listed_after(QUICK, 2).first(1, 0), ["0", "1"]);
     }
 }

@@ -13,6 +13,8 @@ use crate::text::{quote_ident, quote_literal};
 const ROWS_PER_STATE: u32 = 100;
 /// An index gives this many rows of a state, of which the newest count.
 const FROM_INDEX: u32 = 2_000;
+/// Done jobs are looked for among this many of the newest rows.
+const SEARCHED_FOR_DONE: u32 = 300_000;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Row {
@@ -85,9 +87,9 @@ impl Rows {
         table: LayoutSql<'_>,
         wanted: &[Transition],
     ) -> Result<(), Error> {
-        for state in [JobState::Running, JobState::Ready, JobState::Done, JobState::Failed] {
-            self.theirs.insert(state, measure(session, table, &newest(table, state)).await?);
-        }
+        let states = [JobState::Running, JobState::Ready, JobState::Done, JobState::Failed];
+        let selects = states.map(|state| newest(table, state));
+        self.theirs.extend(states.into_iter().zip(measure(session, table, &selects).await?));
         // A cast to a domain would run the domain's checks.
         let mut shape = table.shape.clone();
         for column in &mut shape.columns {
@@ -96,6 +98,7 @@ impl Rows {
         let table = LayoutSql { shape: &shape, ..table };
         let kept = kept_in(table, self.theirs(JobState::Done));
         let claimed = after(table, &table.claiming(), &newest(table, JobState::Ready));
+        let (mut transitions, mut selects) = (Vec::new(), Vec::new());
         for at in wanted {
             let sql = match at {
                 Transition::Claim => claimed.clone(),
@@ -115,7 +118,11 @@ impl Rows {
                     None => continue,
                 },
             };
-            self.ours.insert(*at, measure(session, table, &sql).await?);
+            transitions.push(*at);
+            selects.push(sql);
+        }
+        if !selects.is_empty() {
+            self.ours.extend(transitions.into_iter().zip(measure(session, table, &selects).await?));
         }
         Ok(())
     }
@@ -126,9 +133,9 @@ pub(in crate::queue) async fn read_kept(
     session: &Session,
     table: LayoutSql<'_>,
 ) -> Result<Vec<Role>, Error> {
-    match measure(session, table, &newest(table, JobState::Done)).await {
+    match measure(session, table, &[newest(table, JobState::Done)]).await {
         Err(e) if e.is_session_lost() => Err(e),
-        done => Ok(kept_in(table, &done.unwrap_or_default())),
+        done => Ok(kept_in(table, &done.unwrap_or_default().concat())),
     }
 }
 
@@ -141,13 +148,27 @@ fn kept_in(table: LayoutSql<'_>, done: &[Row]) -> Vec<Role> {
 /// Older rows may be from before the table had all its columns.
 fn newest(table: LayoutSql<'_>, state: JobState) -> String {
     let is_in = table.is_in(state);
-    let mut source = sampled_rows(table.shape);
-    if state != JobState::Done && has_index(table, state) {
-        source = format!("select * from {} t where {is_in} limit {FROM_INDEX}", table.shape.relation());
-    }
+    let relation = table.shape.relation();
+    let source = match (state, serial_key(table)) {
+        // Most rows are done, so this ends early.
+        (JobState::Done, Some(key)) => format!(
+            "select * from (select * from {relation} t order by {} desc limit {SEARCHED_FOR_DONE}) t where {is_in} limit {FROM_INDEX}",
+            key.sql()
+        ),
+        (JobState::Done, None) => sampled_rows(table.shape),
+        _ if has_index(table, state) => {
+            format!("select * from {relation} t where {is_in} limit {FROM_INDEX}")
+        }
+        _ => "select * from pgwake_not_done".to_owned(),
+    };
     let age = [Role::CreatedAt, Role::RunAt, Role::Id].into_iter().find_map(|role| table.column(role));
     let order = age.map_or_else(String::new, |age| format!(" order by {} desc nulls last", age.sql()));
     format!("select * from ({source}) t where {is_in}{order} limit {ROWS_PER_STATE}")
+}
+
+fn serial_key(table: LayoutSql<'_>) -> Option<&Column> {
+    let [key] = table.shape.key.as_slice() else { return None };
+    table.shape.column(key).filter(|key| key.traits.is_serial)
 }
 
 fn has_index(table: LayoutSql<'_>, state: JobState) -> bool {
@@ -175,24 +196,38 @@ fn after(table: LayoutSql<'_>, update: &Update<'_>, rows: &str) -> String {
     format!("select {} from ({rows}) t, (select false as expired) d", items.join(", "))
 }
 
-async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<Vec<Row>, Error> {
+/// Reads the rows of each select. They share one pass over the table.
+async fn measure(
+    session: &Session,
+    table: LayoutSql<'_>,
+    selects: &[String],
+) -> Result<Vec<Vec<Row>>, Error> {
     let shape = table.shape;
     let values: Vec<String> = shape.columns.iter().map(|column| value(table, column)).collect();
     let flags: Vec<String> = shape.columns.iter().map(|column| flag(table, column)).collect();
     let rejects: Vec<String> =
         shape.rules.iter().map(|rule| format!("({}) is false", rule.condition)).collect();
+    let (values, flags, rejects) = (values.join(", "), flags.join(", "), rejects.join(", "));
+    let mut parts = Vec::new();
+    for (at, rows) in selects.iter().enumerate() {
+        parts.push(format!(
+            "select {at} as part, array[{values}]::float8[] as measures, array[{flags}]::int4[] as flags, \
+             array[{rejects}]::bool[] as rejects\nfrom ({rows}) t"
+        ));
+    }
+    let not_done = [JobState::Ready, JobState::Running, JobState::Failed].map(|state| table.is_in(state));
     let sql = format!(
-        "select array[{}]::float8[] as measures, array[{}]::int4[] as flags, array[{}]::bool[] as rejects\nfrom ({rows}) t",
-        values.join(", "),
-        flags.join(", "),
-        rejects.join(", ")
+        "with pgwake_not_done as (select * from ({}) t where {})\n{}",
+        sampled_rows(shape),
+        not_done.join(" or "),
+        parts.join("\nunion all\n")
     );
     let of_claim = [
         HOLDER.is(&"host:1:name"),
         LEASE_S.is(&120.0_f64),
         TOKEN.is(&"00000000-0000-4000-8000-000000000000"),
     ];
-    let mut all = Vec::new();
+    let mut all = vec![Vec::new(); selects.len()];
     for found in Statement::new(&sql).rows(session, &of_claim).await? {
         let mut row = Row::default();
         for (column, value) in shape.columns.iter().zip(column::<Vec<Option<f64>>>(&found, "measures")?) {
@@ -206,7 +241,7 @@ async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<
                 row.rejected_by.push(rule.name.clone());
             }
         }
-        all.push(row);
+        all[column::<i32>(&found, "part")? as usize].push(row);
     }
     Ok(all)
 }
