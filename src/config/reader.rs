@@ -31,7 +31,8 @@ pub(super) struct Section {
 
 impl Section {
     pub(super) fn read(text: &str) -> Result<Self, Mistake> {
-        let line_at = |offset: usize| text[..offset.min(text.len())].matches('\n').count() + 1;
+        let line_ends = Vec::from_iter(text.match_indices('\n').map(|(at, _)| at));
+        let line_at = |offset: usize| line_ends.partition_point(|end| *end < offset) + 1;
         let root = DeTable::parse(text)
             .map_err(|e| (e.span().map(|s| line_at(s.start)), e.message().to_owned()))?;
         read_table(root.get_ref(), &line_at)
