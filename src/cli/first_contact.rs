@@ -29,7 +29,7 @@ pub(super) async fn connect_sharing(
 ) -> Result<Session, Error> {
     let session = slots.connect(conninfo, Purpose::Stats).await?;
     let limit = STATEMENT.max(probe_timeout).as_millis().to_string();
-    session.set(&[("lock_timeout", "'100ms'"), ("statement_timeout", &limit)]).await?;
+    session.set_ahead(&[("lock_timeout", "'100ms'"), ("statement_timeout", &limit)]);
     Ok(session)
 }
 

@@ -1,5 +1,7 @@
 //! Opens the queues of a database for a command, and says why if that fails.
 
+use tokio::join;
+
 use super::{Failure, print_warnings};
 use crate::operations::LocalAudit;
 use crate::postgres::{Conninfo, Purpose, Session};
@@ -51,10 +53,13 @@ pub(super) async fn open_queues_to_change(
 }
 
 async fn find(session: &Session, profiles: &[Profile]) -> Result<Found, QueueError> {
-    let found = queue::find_queues(session, profiles, &[]).await;
+    let (found, warnings) = join!(
+        Box::pin(queue::find_queues(session, profiles, &[])),
+        queue::release_warnings(session, profiles)
+    );
     // If there's no queue, the failure names such releases.
     if !found.as_ref().is_ok_and(|found| found.queues.is_empty()) {
-        print_warnings(&queue::release_warnings(session, profiles).await);
+        print_warnings(&warnings);
     }
     found
 }

@@ -61,8 +61,8 @@ pub(super) async fn of_open_queue(
     queue: &Queue,
     unfitted: &Profile,
 ) -> Result<Vec<Check>, Error> {
-    let role = Role::read(session).await?;
-    let tables = tables_to_watch(session, &[queue.profile(), unfitted]).await?;
+    let profiles = [queue.profile(), unfitted];
+    let (role, tables) = tokio::try_join!(Role::read(session), tables_to_watch(session, &profiles))?;
     let mut grants = role.grants(&tables);
     let lacks_tables = !grants.is_empty();
     let closed = tables.iter().flat_map(|table| &table.closed_sequences);

@@ -7,7 +7,7 @@ use crate::postgres::{Conninfo, Error, Fields, OLDEST_SERVER, Session, Source};
 use crate::sampler::server_figures;
 use crate::text::{clean, counted, quote_ident};
 
-const TRIPS: usize = 5;
+const TRIPS: usize = 3;
 const SLOW_TRIP: Duration = Duration::from_millis(50);
 /// Sessions that one dashboard, or one worker, needs at most.
 const SESSIONS_NEEDED: i64 = 5;

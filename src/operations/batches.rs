@@ -1,18 +1,19 @@
 //! Changes many jobs in batches, and summarizes the outcome.
 
 use std::collections::{HashMap, HashSet};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::Stopper;
 use super::undo_file::UndoWriter;
-use crate::model::{ActionEvent, Ended, Message, MessageSink, ShownJob};
+use crate::model::{ActionEvent, Ended, Message, MessageSink, ShownJob, Trouble};
 use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
 
-/// Number of jobs changed per transaction. Each batch sends one wake-up.
+/// Number of jobs changed per transaction, at first and on a shared connection. Each batch sends one wake-up.
 const BATCH: usize = 100;
-/// A list of ids starts with one job, so that the first results come at once. A batch this quick doubles the next one.
+const LARGEST_BATCH: usize = 1_000;
+/// A batch that takes the server less than this doubles the next one. One that takes twice as long halves it.
 const QUICK: Duration = Duration::from_millis(250);
 /// Maximum number of jobs or workers that a message lists by name.
 pub(super) const NAMED: usize = 3;
@@ -91,14 +92,16 @@ impl Batches<'_> {
         tally: &mut Tally,
         mut after_batch: impl FnMut(&[ShownJob], &Tally),
     ) {
-        let Self { stopper, sink, .. } = self;
-        let mut size = if change.many { BATCH } else { 1 };
+        let Self { session, stopper, sink, .. } = self;
         let mut left: Vec<&[ShownJob]> = by_case(change.action, jobs).collect();
         left.reverse();
         while let Some(run) = left.pop() {
+            // A list of ids starts with one job, so that the first results come at once.
+            let size = tally.batch_size.unwrap_or(if change.many { BATCH } else { 1 });
+            let size = size.min(if session.shares_connection() { BATCH } else { LARGEST_BATCH });
             let (jobs, later) = run.split_at(size.min(run.len()));
             left.extend((!later.is_empty()).then_some(later));
-            let began = Instant::now();
+            let began = session.server_time();
             if stopper.is_stopped() {
                 tally.stopped = true;
                 break;
@@ -116,6 +119,14 @@ impl Batches<'_> {
                     if has_ready_jobs && (changed.wakeups > 0 || !change.wake) {
                         tally.woke = Some(change.wake);
                     }
+                }
+                Err(e)
+                    if jobs.len() > BATCH && e.trouble() == Trouble::TimedOut && !e.is_session_lost() =>
+                {
+                    // It was rolled back.
+                    tally.batch_size = Some(BATCH);
+                    left.push(jobs);
+                    continue;
                 }
                 Err(e) => {
                     let is_limit = e.sqlstate() == Some(sqlstate::PROGRAM_LIMIT_EXCEEDED);
@@ -142,13 +153,22 @@ impl Batches<'_> {
                     }
                 }
             }
-            if began.elapsed() < QUICK {
-                size = BATCH.min(size * 2);
-            }
+            tally.batch_size = Some(next_size(size, jobs.len(), session.server_time() - began));
             tally.handled += jobs.len() as u64;
             after_batch(jobs, tally);
             sink.emit(Message::Action(ActionEvent::Progress(tally.handled)));
         }
+    }
+}
+
+/// A batch that wasn't full says nothing about a larger one.
+fn next_size(size: usize, jobs: usize, on_server: Duration) -> usize {
+    if on_server < QUICK {
+        size.max(jobs * 2)
+    } else if on_server > QUICK * 2 && size > BATCH {
+        BATCH.max(size / 2)
+    } else {
+        size
     }
 }
 
@@ -179,6 +199,8 @@ pub(super) struct Tally {
     /// Whether a wake-up was sent. `None`: none was needed.
     pub(super) woke: Option<bool>,
     stopped: bool,
+    /// That of the next batch. `None` before the first.
+    batch_size: Option<usize>,
     /// The error that ended the operation early.
     pub(super) trouble: Option<Error>,
 }
@@ -238,5 +260,19 @@ impl Tally {
             parts.push(format!("{what}: {}", e.details()));
         }
         parts.join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn batches_grow_while_the_server_is_quick_and_shrink_when_it_is_slow() {
+        assert_eq!(next_size(200, 200, QUICK / 2), 400);
+        assert_eq!(next_size(200, 3, QUICK / 2), 200);
+        assert_eq!(next_size(200, 200, QUICK), 200);
+        assert_eq!(next_size(800, 800, QUICK * 3), 400);
+        assert_eq!(next_size(BATCH, BATCH, QUICK * 3), BATCH);
     }
 }

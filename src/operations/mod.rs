@@ -101,6 +101,8 @@ pub struct Operator {
     options: QueueOptions,
     /// The session, and its queues once they're needed.
     open: Option<(Session, Option<Vec<Queue>>)>,
+    /// Whether the queues were opened for the next preview.
+    are_queues_fresh: bool,
 }
 
 impl Operator {
@@ -124,12 +126,18 @@ impl Operator {
             slots: Slots::default(),
             options: Arc::new(|_| String::new()),
             open: None,
+            are_queues_fresh: false,
         }
     }
 
     /// Uses a connection of `slots` if no other is free.
     pub(crate) fn sharing(self, slots: Slots) -> Self {
         Self { slots, ..self }
+    }
+
+    /// Takes over a session of [`Purpose::Operator`], and the queues that it has just opened.
+    pub(crate) fn continuing(self, session: Session, queues: Vec<Queue>) -> Self {
+        Self { open: Some((session, Some(queues))), are_queues_fresh: true, ..self }
     }
 
     /// Gives the commands in previews and results the options that reach a queue.
@@ -150,6 +158,7 @@ impl Operator {
             slots: self.slots.clone(),
             options: self.options.clone(),
             open: None,
+            are_queues_fresh: false,
         }
     }
 
@@ -163,7 +172,9 @@ impl Operator {
 
     /// Finds out what an operation would do. Changes nothing.
     pub async fn preview(&mut self, operation: &Operation) -> Result<Preview, QueueError> {
-        if let Some((_, queues)) = &mut self.open {
+        if !std::mem::take(&mut self.are_queues_fresh)
+            && let Some((_, queues)) = &mut self.open
+        {
             // A queue may be new, or changed by a migration.
             *queues = None;
         }

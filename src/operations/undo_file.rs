@@ -21,8 +21,10 @@ use crate::text::{Decoded, clean, count, counted, decoded};
 const VERSION: u32 = 2;
 /// Longer than any first line, in bytes.
 const LONGEST_HEADER: u64 = 1 << 18;
-/// Enough for a batch whose jobs each had an error of a megabyte.
+/// Enough for 100 jobs that each had an error of a megabyte.
 const LONGEST_LINE_MIB: u64 = 128;
+/// A larger batch gets several lines.
+const SPLIT_FROM_MIB: usize = 8;
 /// The room that the first line keeps for the number of jobs.
 const JOBS_WIDTH: usize = 12;
 
@@ -103,9 +105,19 @@ impl UndoWriter {
 
     /// Returns once the batch is on the disk.
     pub(super) fn add(&mut self, batch: &SavedBatch) -> Result<(), Error> {
-        let line = serde_json::to_vec(batch).map_err(io::Error::from);
-        line.and_then(|line| self.write_line(line))
+        self.write_batch(batch)
             .map_err(|e| Error::NotApplicable(clean(&format!("can't write {}: {e}", self.path.display()))))
+    }
+
+    fn write_batch(&mut self, batch: &SavedBatch) -> io::Result<()> {
+        let line = serde_json::to_vec(batch)?;
+        if line.len() < SPLIT_FROM_MIB << 20 || batch.jobs.len() < 2 {
+            return self.write_line(line);
+        }
+        for half in batch.jobs.chunks(batch.jobs.len().div_ceil(2)) {
+            self.write_batch(&SavedBatch { jobs: half.to_vec(), ..*batch })?;
+        }
+        Ok(())
     }
 
     fn write_line(&mut self, mut line: Vec<u8>) -> io::Result<()> {

@@ -1,9 +1,13 @@
 //! A transaction whose results must be dealt with before it's committed.
+//!
+//! Statements that go out together are sent in a fixed order: each is ready before the first is polled, and its first poll
+//! sends it. After an error, the server refuses the later ones.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use futures_util::FutureExt;
+use futures_util::future::join_all;
+use tokio::join;
 use tokio_postgres::Row;
 
 use super::error::Error;
@@ -28,7 +32,6 @@ pub(crate) struct Transaction<'a> {
     session: &'a Session,
     is_shared: bool,
     is_over: bool,
-    has_run_any: AtomicBool,
 }
 
 impl Drop for Transaction<'_> {
@@ -45,43 +48,57 @@ impl Drop for Transaction<'_> {
 }
 
 impl Session {
-    pub(crate) async fn begin_for(&self, statements: &[Planned<'_>]) -> Result<Transaction<'_>, Error> {
-        let mut guards = String::new();
-        for Planned { sql, types } in statements {
-            guards += &Box::pin(self.approve(sql, types)).await?.to_sql();
+    /// Begins a transaction with a change, in one round trip. `later` are the other statements that it may run. Also runs
+    /// the triggers that would wait for the commit, so that those statements see what they write.
+    pub(crate) async fn begin_with(
+        &self,
+        change: &str,
+        params: &[Param<'_>],
+        later: &[Planned<'_>],
+    ) -> Result<(Transaction<'_>, Vec<Row>), Error> {
+        let first = Planned { sql: change, types: params.iter().map(|(_, of)| of.name()).collect() };
+        let mut approvals = Vec::new();
+        for Planned { sql, types } in std::iter::once(&first).chain(later) {
+            approvals.push(self.approve(sql, types));
         }
-        let is_shared = Arc::strong_count(&self.client) > 1;
+        let mut begin = format!("begin; {}{KEEP_PATH}", self.settings.set_local());
+        for guard in join_all(approvals).await {
+            begin += &guard?.to_sql();
+        }
         let transaction =
-            Transaction { session: self, is_shared, is_over: false, has_run_any: AtomicBool::new(false) };
-        if !is_shared {
-            self.connection.is_reserved.store(true, Ordering::Relaxed);
-            let begin = format!("begin; {}{KEEP_PATH}{guards}", self.settings.set_local());
-            self.within(DEADLINE, self.client.batch_execute(&begin)).await?;
+            Transaction { session: self, is_shared: self.shares_connection(), is_over: false };
+        if transaction.is_shared {
+            return Ok((transaction, self.query(change, params).await?));
         }
-        Ok(transaction)
+        self.connection.is_reserved.store(true, Ordering::Relaxed);
+        let run = async {
+            let (begun, rows, triggered) = join!(
+                biased;
+                self.client.batch_execute(&begin),
+                self.send(change, None, params),
+                self.stopwatch.time(self.client.batch_execute("set constraints all immediate"))
+            );
+            let rows = begun.and(rows)?;
+            triggered.map(|()| rows)
+        };
+        let rows = Box::pin(self.within(DEADLINE, run)).await?;
+        Ok((transaction, rows))
     }
 }
 
 impl Transaction<'_> {
     /// Runs one of the planned statements.
     pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        let session = self.session;
         if self.is_shared {
-            return self.session.query(sql, params).await;
+            return session.query(sql, params).await;
         }
-        if self.has_run_any.swap(true, Ordering::Relaxed) {
-            self.session.within(DEADLINE, self.session.client.batch_execute(RESTORE_PATH)).await?;
-        }
-        Box::pin(self.session.within(DEADLINE, self.session.send(sql, None, params))).await
-    }
-
-    /// Runs the triggers that would wait for the commit, so that the next statement sees what they write.
-    pub(crate) async fn run_deferred_triggers(&self) -> Result<(), Error> {
-        if self.is_shared {
-            return Ok(());
-        }
-        self.session
-            .within(DEADLINE, self.session.client.batch_execute("set constraints all immediate"))
-            .await
+        let run = async {
+            let (restored, rows) =
+                join!(biased; session.client.batch_execute(RESTORE_PATH), session.send(sql, None, params));
+            restored.and(rows)
+        };
+        Box::pin(session.within(DEADLINE, run)).await
     }
 
     /// Rewords an error that came after a change. One without a code doesn't claim that nothing was changed.

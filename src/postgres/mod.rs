@@ -31,6 +31,7 @@ mod session_settings;
 pub(crate) mod skeleton;
 mod slots;
 mod statement_statistics;
+mod stopwatch;
 mod tick;
 mod tls;
 mod wakeup_counts;

@@ -26,7 +26,7 @@ use crate::text::{clean, qualified, quote_literal};
 pub(super) const IS_POWERFUL: &str = "\
 exists (select from pg_roles r where pg_has_role(session_user, r.oid, 'member')
         and (r.rolsuper or r.rolcreaterole or r.rolreplication or r.rolbypassrls
-             or r.rolname like 'pg\\_%' and r.rolname <> all ('{pg_monitor, pg_read_all_settings, pg_read_all_stats,
+             or starts_with(r.rolname, 'pg_') and r.rolname <> all ('{pg_monitor, pg_read_all_settings, pg_read_all_stats,
                 pg_stat_scan_tables, pg_signal_backend, pg_signal_autovacuum_worker, pg_checkpoint, pg_database_owner,
                 pg_use_reserved_connections}')))";
 

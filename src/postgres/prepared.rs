@@ -381,7 +381,8 @@ impl Session {
 
     /// Runs statements in the simple protocol. Returns the rows of all of them, as text.
     pub(super) async fn query_simple(&self, message: &str) -> Result<Vec<TextRow>, Error> {
-        let answer = timeout(DEADLINE, self.client.simple_query(&self.with_comment(message))).await;
+        let message = self.with_comment(message);
+        let answer = timeout(DEADLINE, self.stopwatch.time(self.client.simple_query(&message))).await;
         let answer = answer.map_err(|_| Error::Deadline(DEADLINE))?.map_err(|e| self.reason(e))?;
         let rows = answer.into_iter().filter_map(|m| match m {
             SimpleQueryMessage::Row(row) => Some(TextRow(row)),

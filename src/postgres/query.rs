@@ -111,22 +111,20 @@ impl Session {
 
     /// From now on, prepares each statement once and reuses its plan. Meant for sessions that repeat the same few
     /// statements. Has no effect behind a pooler.
-    pub async fn plan_once(&mut self) -> Result<(), Error> {
-        self.keep_statements("force_generic_plan").await
+    pub fn plan_once(&mut self) {
+        self.keep_statements("force_generic_plan");
     }
 
     /// From now on, sends the text of each statement only once, but plans it for its values each time.
-    pub(crate) async fn send_once(&mut self) -> Result<(), Error> {
-        self.keep_statements("force_custom_plan").await
+    pub(crate) fn send_once(&mut self) {
+        self.keep_statements("force_custom_plan");
     }
 
-    async fn keep_statements(&mut self, plan_cache_mode: &str) -> Result<(), Error> {
+    fn keep_statements(&mut self, plan_cache_mode: &str) {
         if !self.settings.is_shared() {
-            // The first poll sends it. Only a lost session makes it fail, and the next statement reports that.
-            self.set(&[("plan_cache_mode", plan_cache_mode)]).now_or_never().transpose()?;
+            self.set_ahead(&[("plan_cache_mode", plan_cache_mode)]);
             self.plans = Some(Mutex::default());
         }
-        Ok(())
     }
 
     /// A prepared statement fails once the type of one of its columns has changed.
@@ -163,10 +161,10 @@ impl Session {
         params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
         let Some(plan) = plan else {
-            return self.client.query_typed(&self.with_comment(sql), params).await;
+            return self.stopwatch.time(self.client.query_typed(&self.with_comment(sql), params)).await;
         };
         let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
-        self.client.query(plan, &values).await
+        self.stopwatch.time(self.client.query(plan, &values)).await
     }
 }
 

@@ -23,9 +23,8 @@ use super::logins::Turn;
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
 use super::resting::Gathering;
-use super::session_settings::{
-    BACKEND_INFO, DISABLE_IDLE_TIMEOUT, GUEST_SETTINGS, SETTINGS, SessionSettings, WAS_WRITABLE,
-};
+use super::session_settings::{GUEST_SETTINGS, SETTINGS, SessionSettings, WAS_WRITABLE, start_sql};
+use super::stopwatch::Stopwatch;
 use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, text_enum};
 use crate::text::quote_literal;
@@ -61,6 +60,7 @@ pub struct Session {
     purpose: Purpose,
     pub(super) connection: Arc<Connection>,
     lock_timeouts: AtomicU32,
+    pub(super) stopwatch: Box<Stopwatch>,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
     pub(super) plans: Option<Mutex<BTreeMap<String, Statement>>>,
     pub(super) doubts: Box<Doubts>,
@@ -110,6 +110,7 @@ impl Session {
             purpose,
             connection,
             lock_timeouts: AtomicU32::new(0),
+            stopwatch: Box::default(),
             plans: None,
             doubts: Box::default(),
             index_paths: Box::default(),
@@ -132,6 +133,11 @@ impl Session {
     /// Whether it uses the connection of another session, because none was free.
     pub(crate) fn is_guest(&self) -> bool {
         self.settings.is_guest
+    }
+
+    /// Whether it's a guest, or has one.
+    pub(crate) fn shares_connection(&self) -> bool {
+        Arc::strong_count(&self.client) > 1
     }
 
     /// Whether wake-ups may wait in the socket for a moment, to be read together.
@@ -172,26 +178,9 @@ impl Session {
     }
 
     async fn prepare(&mut self, purpose: Purpose, trusted: TrustedOwners) -> Result<(), Error> {
-        let row = self.query_one(BACKEND_INFO, &[]).await?;
-        self.pid = row.get(0);
-        self.settings.is_pooled = row.get(1);
-        // Saves the search_path that triggers run with. pg_catalog comes first, so that nothing can shadow a built-in.
-        let own = row.field::<Option<String>>(2)?.filter(|path| !path.is_empty());
-        let usual_path: Vec<String> = [Some("pg_catalog".to_owned()), own].into_iter().flatten().collect();
-        let usual_path = quote_literal(&usual_path.join(", "));
+        let only_reads = matches!(purpose, Purpose::Stats | Purpose::Fleet);
         let mut all = SETTINGS.to_vec();
-        all.push(("pgwake.usual_path", &usual_path));
-        if self.is_guest() && !self.is_behind_pooler() {
-            all.extend(GUEST_SETTINGS);
-            if purpose == Purpose::Operator && self.query_one(WAS_WRITABLE, &[]).await?.field(0)? {
-                all.push(("transaction_read_only", "off"));
-            }
-        }
         match purpose {
-            Purpose::Stats | Purpose::Fleet if self.settings.is_shared() => {
-                all.push(("transaction_read_only", "on"))
-            }
-            Purpose::Stats | Purpose::Fleet => all.push(("default_transaction_read_only", "on")),
             // A person is waiting, so report a locked row quickly. The statement timeout is shorter than pgwake's own
             // deadline (10 s), so the server cancels first.
             Purpose::Operator => all.extend([("lock_timeout", "'500ms'"), ("statement_timeout", "'8s'")]),
@@ -206,13 +195,29 @@ impl Session {
             ]),
             _ => {}
         }
-        let idle_timeout = if self.is_behind_pooler() { "null::text" } else { DISABLE_IDLE_TIMEOUT };
-        let sql = format!("select {idle_timeout}, {}", owner_check::IS_POWERFUL);
-        let (set, row) = join!(biased; self.set(&all), self.query_one(&sql, &[]));
-        set?;
-        let row = row?;
+        let read_only = only_reads.then_some(("default_transaction_read_only", "on"));
+        let start = start_sql(&[&all[..], read_only.as_slice()].concat(), self.is_guest());
+        let row = self.query_simple(&start).await?.pop();
+        let row = row.ok_or_else(|| Error::Value("the server didn't describe the session".to_owned()))?;
+        self.pid = row.number_in("pid").unwrap_or_default();
+        self.settings.is_pooled = row.is_true_in("is_pooled");
+        if self.settings.is_shared() {
+            let usual_path = quote_literal(row.text_in("usual_path").unwrap_or("pg_catalog"));
+            all.push(("pgwake.usual_path", &usual_path));
+            all.extend(only_reads.then_some(("transaction_read_only", "on")));
+            self.set(&all).await?;
+        }
+        if self.is_behind_pooler() {
+            // A pooler in statement mode refuses this transaction, as it would all others.
+            self.query_catalog("select", &[]).await?;
+        } else if self.is_guest() {
+            self.set(GUEST_SETTINGS).await?;
+            if purpose == Purpose::Operator && self.query_catalog_one(WAS_WRITABLE, &[]).await?.field(0)? {
+                self.set(&[("transaction_read_only", "off")]).await?;
+            }
+        }
         *self.trusted = trusted.clone();
-        self.owner_check = row.field::<bool>(1)?.then(|| Box::new(OwnerCheck::new(trusted)));
+        self.owner_check = row.is_true_in("is_powerful").then(|| Box::new(OwnerCheck::new(trusted)));
         Ok(())
     }
 
@@ -285,7 +290,8 @@ impl Session {
     }
 
     pub async fn batch(&self, sql: &str, deadline: Duration) -> Result<(), Error> {
-        let done = timeout(deadline, self.client.batch_execute(&self.with_comment(sql))).await;
+        let sql = self.with_comment(sql);
+        let done = timeout(deadline, self.stopwatch.time(self.client.batch_execute(&sql))).await;
         done.map_err(|_| Error::Deadline(deadline))?.map_err(|e| self.reason(e))
     }
 

@@ -16,17 +16,15 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::{Row, Statement};
 
 use super::error::Error;
-use super::{Param, Session};
+use super::owner_check::IS_POWERFUL;
+use super::{Param, Session, fill};
 
 /// Start-up option that reaches the server only without a pooler.
 pub(super) const DIRECT_OPTION: &str = "-c pgwake.direct=on";
 
-/// Selects the backend's pid, whether [`DIRECT_OPTION`] is missing, and the role's default search_path. All names are
-/// schema-qualified, because this runs under that search_path, which may contain other users' functions and operators.
-pub(super) const BACKEND_INFO: &str = "\
-select pg_catalog.pg_backend_pid(),
-       coalesce(pg_catalog.current_setting('pgwake.direct', true), '') operator(pg_catalog.<>) 'on',
-       (select reset_val from pg_catalog.pg_settings where name operator(pg_catalog.=) 'search_path')";
+/// Whether [`DIRECT_OPTION`] is missing.
+const IS_POOLED: &str =
+    "coalesce(pg_catalog.current_setting('pgwake.direct', true), '') operator(pg_catalog.<>) 'on'";
 
 /// Disables idle_session_timeout (PostgreSQL 14 and later), which would keep disconnecting our idle sessions (57P05).
 pub(super) const DISABLE_IDLE_TIMEOUT: &str = "\
@@ -94,6 +92,25 @@ impl SessionSettings {
     }
 }
 
+/// The first message of a session. The server itself decides whether the settings last, so pgwake needn't wait to hear of a pooler.
+///
+/// Its first statement runs under the role's search_path, which may contain other users' functions and operators. So all
+/// names in it are schema-qualified.
+pub(super) fn start_sql(settings: &[(&str, &str)], is_guest: bool) -> String {
+    let mut calls = Vec::new();
+    for (name, value) in settings {
+        calls.push(format!("pg_catalog.set_config('{name}', '{}', is_shared)", value.trim_matches('\'')));
+    }
+    fill!(
+        "start.sql",
+        calls = calls.join(", "),
+        is_pooled = IS_POOLED,
+        is_guest,
+        disable_idle_timeout = DISABLE_IDLE_TIMEOUT,
+        is_powerful = IS_POWERFUL
+    )
+}
+
 /// SQL that sets each name to its value. `set` is `set` or `set local`.
 pub(super) fn as_sql<'a>(set: &str, settings: impl Iterator<Item = (&'a str, &'a str)>) -> String {
     settings.map(|(name, value)| format!("{set} {name} = {value}; ")).collect()
@@ -116,6 +133,13 @@ impl Session {
             local.push(((*name).to_owned(), (*value).to_owned()));
         }
         Ok(())
+    }
+
+    /// Sends limits or planner settings ahead of the next statement, and doesn't wait for the answer. Only a lost session
+    /// makes them fail, and the next statement reports that.
+    pub(crate) fn set_ahead(&self, settings: &[(&str, &str)]) {
+        // The first poll sends it.
+        let _ = self.set(settings).now_or_never();
     }
 
     /// Runs `setup_sql`, `check` and a statement in one transaction and one round trip, and leaves nothing behind on the backend.

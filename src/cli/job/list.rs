@@ -225,11 +225,9 @@ async fn read_payloads(
     queue: &Queue,
     jobs: &[JobRow],
 ) -> Result<Vec<Option<String>>, crate::postgres::Error> {
-    let mut payloads = Vec::new();
-    for job in jobs {
-        payloads.push(queue.job(session, &job.id, true).await?.and_then(|facts| facts.payload.text));
-    }
-    Ok(payloads)
+    let ids = Vec::from_iter(jobs.iter().map(|job| job.id.clone()));
+    let mut found = queue.payloads(session, &ids).await?;
+    Ok((0..ids.len()).map(|at| found.remove(&at).flatten()).collect())
 }
 
 async fn search(

@@ -88,7 +88,7 @@ async fn run_each(
     let options = Options::load_writable(connect, None)?;
     let conninfo = options.conninfo()?;
     let slots = Slots::default();
-    let session = slots.connect(&conninfo, Purpose::Command).await?;
+    let session = slots.connect(&conninfo, Purpose::Operator).await?;
     let profiles = options.profiles()?;
     let (queues, jobs) = match wanted {
         Queues::With(jobs) => (open_queues_to_change(&conninfo, &session, &profiles).await?, jobs),
@@ -124,6 +124,7 @@ async fn run_each(
     let operator =
         Operator::new(conninfo, profiles, None, args.reason.clone(), audit_path(), output.clone())
             .sharing(slots)
+            .continuing(session, queues.clone())
             .suggesting(move |queue| same_queue(&connect, &settings, queue));
     // Installing signal handlers disables the default exit for good, so every wait below must check `signals`.
     let word = if matches!(wanted, Queues::OfGiveUp(_)) { "restore" } else { word };

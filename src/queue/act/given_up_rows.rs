@@ -24,13 +24,19 @@ impl Rows {
         self.of_jobs.iter().all(Option::is_some)
     }
 
-    /// A job gets a row if exactly one fits that no other job has.
-    pub(super) fn add(&mut self, rows: &[Row], fits: impl Fn(&Candidate) -> bool) -> Result<(), Error> {
+    /// A job gets a row if exactly one fits that no other job has. The lookup began with the batch's job number `first`.
+    pub(super) fn add(
+        &mut self,
+        rows: &[Row],
+        first: usize,
+        fits: impl Fn(&Candidate) -> bool,
+    ) -> Result<(), Error> {
         let mut taken: HashSet<String> =
             self.of_jobs.iter().flatten().map(|row| row.version.clone()).collect();
         let mut fitting: Vec<Vec<Candidate>> = self.of_jobs.iter().map(|_| Vec::new()).collect();
         for row in rows {
-            let row = read_candidate(row)?;
+            let mut row = read_candidate(row)?;
+            row.of_job += first;
             if fits(&row) && !taken.contains(&row.version) {
                 fitting[row.of_job].push(row);
             }
@@ -51,14 +57,13 @@ pub(super) async fn mark_rows(
     lookups: &[Statement],
     batch: &mut SavedBatch,
 ) -> Result<u64, Error> {
-    transaction.run_deferred_triggers().await?;
     let mut found = Rows::of(batch);
     let mut open = HashSet::new();
     for lookup in lookups {
         if !found.is_complete() {
             let jobs = Json(&batch.jobs);
             let rows = transaction.query(lookup.text(), &lookup.bind(&[SAVED_JOBS.is(&jobs)])?).await?;
-            found.add(&rows, |row| row.is_given_up)?;
+            found.add(&rows, 0, |row| row.is_given_up)?;
             for row in &rows {
                 let row = read_candidate(row)?;
                 if !row.is_given_up {

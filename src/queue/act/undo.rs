@@ -31,6 +31,9 @@ const WAS_ROLLED_BACK: &str = "\
 select case when $1::text::xid8 < pg_snapshot_xmax(pg_current_snapshot()) then pg_xact_status($1::text::xid8) end
        is not distinct from 'aborted'";
 
+/// An id that's made of several columns may have no index, and then each job costs a pass over the table.
+const SCANNED_AT_ONCE: usize = 100;
+
 /// One table, whatever address leads to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TableIdentity {
@@ -170,12 +173,11 @@ impl Queue {
         let lookups =
             [Lookup::Place, Lookup::Key].map(|lookup| self.builder().candidates(saver.plan, lookup));
         let mut planned = Vec::new();
-        for statement in std::iter::once(give_up).chain(&lookups) {
+        for statement in &lookups {
             planned.push(Planned { sql: statement.text(), types: statement.type_names() });
         }
-        let transaction = session.begin_for(&planned).await?;
-        let row = transaction.query(give_up.text(), &params).await?.pop();
-        let row = row.ok_or_else(|| Error::Value("the give-up returned no row".to_owned()))?;
+        let (transaction, mut rows) = session.begin_with(give_up.text(), &params, &planned).await?;
+        let row = rows.pop().ok_or_else(|| Error::Value("the give-up returned no row".to_owned()))?;
         let Json::<SavedBatch>(mut batch) = column(&row, "saved")?;
         let is_only_a_date = |column: &SavedColumn| column.type_name == "date";
         batch.has_time = self.writes_time(case) && !saver.plan.written.iter().any(is_only_a_date);
@@ -200,9 +202,14 @@ impl Queue {
         let mut found = Rows::of(batch);
         for lookup in [Lookup::Place, Lookup::Key] {
             let candidates = self.builder().candidates(plan, lookup);
-            if !found.is_complete() {
-                let rows = candidates.rows_patiently(session, &[SAVED_JOBS.is(&Json(&batch.jobs))]).await?;
-                found.add(&rows, |row| batch.is_as_left(row))?;
+            let may_scan =
+                lookup == Lookup::Key && plan.key.is_empty() && self.profile().is_of_application();
+            let at_once = if may_scan { SCANNED_AT_ONCE } else { usize::MAX };
+            for (at, jobs) in batch.jobs.chunks(at_once).enumerate() {
+                if !found.is_complete() {
+                    let rows = candidates.rows_patiently(session, &[SAVED_JOBS.is(&Json(jobs))]).await?;
+                    found.add(&rows, at * at_once, |row| batch.is_as_left(row))?;
+                }
             }
         }
         let mut jobs = Vec::new();

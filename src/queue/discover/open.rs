@@ -370,17 +370,22 @@ impl Queue {
             profile = Box::pin(guess_profile(session, profile)).await?;
         }
         let given = Box::new(profile.clone());
-        let table = Table::find(session, &mut profile).await?;
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
-        let (trusted, extras, mut pauses, sequence, met) = join!(
-            session.ensure_trusted(Used::Read(&relation)),
-            batch.extras.get_or_try_init(|| Extras::find(session, &batch.relations)),
-            find_pauses(session, &profile),
-            find_sequence(session, &profile, &table),
-            Box::pin(find_met_conditions_early(session, &profile)),
-        );
-        trusted?;
+        let of_table = async {
+            let table = Table::find(session, &mut profile).await?;
+            let (trusted, pauses, sequence, met) = join!(
+                session.ensure_trusted(Used::Read(&relation)),
+                find_pauses(session, &profile),
+                find_sequence(session, &profile, &table),
+                Box::pin(find_met_conditions_early(session, &profile)),
+            );
+            trusted?;
+            Ok::<_, QueueError>((table, pauses, sequence, met))
+        };
+        let extras = batch.extras.get_or_try_init(|| Extras::find(session, &batch.relations));
+        let (of_table, extras) = join!(of_table, extras);
+        let (table, mut pauses, sequence, met) = of_table?;
         let extras = extras?;
         Box::pin(batch.partners.fill_in(session, &mut profile)).await?;
         let met = met?;

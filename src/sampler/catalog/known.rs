@@ -29,9 +29,8 @@ pub(in crate::sampler) struct Known {
 }
 
 /// Gives a session the short time limits of a pass.
-pub(in crate::sampler) async fn limit_passes(session: &Session, probe: Duration) -> Result<(), Error> {
-    server_figures::set_limits(session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
-        .await
+pub(in crate::sampler) fn limit_passes(session: &Session, probe: Duration) {
+    server_figures::set_limits(session, probe.as_millis(), server_figures::lock_limit(probe).as_millis());
 }
 
 /// Gives a session the limits of a search for queues, which may take longer than a pass allows. The server gives up before

@@ -108,7 +108,8 @@ impl Opened {
             Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e),
             Err(error) => {
                 self.note_search(Some(error.to_string()));
-                return limit_passes(&self.session, setup.sampling.probe_timeout).await;
+                limit_passes(&self.session, setup.sampling.probe_timeout);
+                return Ok(());
             }
         };
         self.note_search(None);

@@ -711,7 +711,7 @@ async fn open_for_passes(
     before: &[Queue],
 ) -> Result<Opened, QueueError> {
     let mut opened = Box::pin(open(setup, slots, pacer, before, setup.sampling.interval)).await?;
-    opened.session.plan_once().await?;
+    opened.session.plan_once();
     Ok(opened)
 }
 

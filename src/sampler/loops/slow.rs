@@ -461,7 +461,7 @@ impl SlowSampler {
                 .await;
                 let mut opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
                 if self.is_lasting {
-                    opened.session.send_once().await?;
+                    opened.session.send_once();
                 }
                 self.last.retain(|name, _| opened.known().queues.iter().any(|queue| queue.name() == name));
                 opened

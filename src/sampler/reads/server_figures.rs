@@ -129,17 +129,15 @@ pub(in crate::sampler) async fn measure<T>(
 /// Sets the statement and lock timeouts, in milliseconds. Also makes the planner avoid bitmap and sequential
 /// scans: LIMIT bounds an index scan, but a bitmap scan first reads every match, and a sequential scan may read the whole
 /// table to find a few rows.
-pub(crate) async fn set_limits(session: &Session, statement: u128, lock: u128) -> Result<(), Error> {
-    session
-        .set(&[
-            ("statement_timeout", &statement.to_string()),
-            ("lock_timeout", &lock.to_string()),
-            ("enable_bitmapscan", "off"),
-            ("enable_seqscan", "off"),
-            // A sequential scan of a tiny table then looks expensive enough to start parallel workers.
-            ("max_parallel_workers_per_gather", "0"),
-        ])
-        .await
+pub(crate) fn set_limits(session: &Session, statement: u128, lock: u128) {
+    session.set_ahead(&[
+        ("statement_timeout", &statement.to_string()),
+        ("lock_timeout", &lock.to_string()),
+        ("enable_bitmapscan", "off"),
+        ("enable_seqscan", "off"),
+        // A sequential scan of a tiny table then looks expensive enough to start parallel workers.
+        ("max_parallel_workers_per_gather", "0"),
+    ]);
 }
 
 /// Reads how full the notification queue is. As a side effect, the server removes old entries.

@@ -11,7 +11,7 @@ use crate::queue::statement::{Statement, fill};
 use crate::text::{quote_ident, quote_literal};
 
 /// Several rows may have one id, unless it's a real key.
-const MOST_CANDIDATES: u32 = 10_000;
+const MOST_CANDIDATES: u32 = 100_000;
 
 /// A way from a saved job to its row.
 #[derive(Clone, Copy, PartialEq, Eq)]

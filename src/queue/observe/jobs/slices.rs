@@ -49,7 +49,7 @@ pub(crate) struct Slice {
     pub(in crate::queue::observe) low: String,
     pub(in crate::queue::observe) high: String,
     is_last: bool,
-    rows: u64,
+    pub(in crate::queue::observe) rows: u64,
 }
 
 impl Queue {

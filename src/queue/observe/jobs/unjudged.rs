@@ -58,16 +58,31 @@ impl Unjudged {
         lines
     }
 
-    /// Runs the counts in one statement. It adds nothing if that fails.
-    pub(in crate::queue::observe) async fn add(
-        &mut self,
+    /// Adds the counts of these states.
+    pub(super) fn add(&mut self, other: Self, states: &[JobState]) {
+        for (fact, by_state) in other.0 {
+            for (state, count) in by_state.into_iter().filter(|(state, _)| states.contains(state)) {
+                self.add_count(fact, state, count);
+            }
+        }
+    }
+
+    fn add_count(&mut self, fact: Fact, state: JobState, count: Count) {
+        let sum = self.0.entry(fact).or_default().entry(state).or_default();
+        sum.jobs += count.jobs;
+        sum.is_cut |= count.is_cut;
+    }
+
+    /// Runs the counts in one statement.
+    pub(in crate::queue::observe) async fn read(
         session: &Session,
         parts: &[GapCount],
         values: &FilterValues,
         is_patient: bool,
-    ) -> Result<(), Error> {
+    ) -> Result<Self, Error> {
+        let mut all = Self::default();
         if parts.is_empty() {
-            return Ok(());
+            return Ok(all);
         }
         let counts: Vec<&str> = parts.iter().map(|part| part.select.as_str()).collect();
         let statement = Statement::new(&format!("select array[{}] as jobs", counts.join(",\n")));
@@ -81,13 +96,12 @@ impl Unjudged {
             let counts: Vec<i64> = column(row, "jobs")?;
             for (part, jobs) in parts.iter().zip(counts) {
                 if jobs > 0 {
-                    let sum = self.0.entry(part.fact).or_default().entry(part.state).or_default();
-                    sum.jobs += jobs.unsigned_abs();
-                    sum.is_cut |= jobs.unsigned_abs() >= MOST_COUNTED;
+                    let jobs = jobs.unsigned_abs();
+                    all.add_count(part.fact, part.state, Count { jobs, is_cut: jobs >= MOST_COUNTED });
                 }
             }
         }
-        Ok(())
+        Ok(all)
     }
 }
 
@@ -114,8 +128,10 @@ impl Queue {
         let facts = conditions.facts(self, &states);
         let mut counts = self.gap_counts(&conditions, &states, Among::JobTable);
         counts.extend(self.gap_counts(&conditions, &states, Among::OtherTables));
-        let mut unjudged = Unjudged::default();
-        let failure = unjudged.add(session, &counts, &conditions.values, true).await.err();
+        let (unjudged, failure) = match Unjudged::read(session, &counts, &conditions.values, true).await {
+            Ok(unjudged) => (unjudged, None),
+            Err(e) => (Unjudged::default(), Some(e)),
+        };
         let mut lines = unjudged.describe(self, &facts, false);
         match failure {
             Some(e) if e.is_session_lost() => return Err(e),

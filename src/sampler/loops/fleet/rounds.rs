@@ -206,7 +206,7 @@ impl<'a> Rounds<'a> {
         let mut session = Session::connect_in_turn(turn, conninfo, Purpose::Fleet).await?;
         self.checked.take().into_iter().for_each(|checked| session.remember(checked));
         if self.gate.has_room && !self.is_alone() {
-            session.plan_once().await?;
+            session.plan_once();
         }
         Ok(session)
     }

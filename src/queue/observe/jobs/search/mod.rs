@@ -10,6 +10,8 @@ mod advice;
 
 use std::time::{Duration, Instant};
 
+use tokio::join;
+
 use super::hits::{Hit, Hits};
 use super::slices::{Slice, Slicer};
 use super::unjudged::{Among, Unjudged};
@@ -23,7 +25,7 @@ use crate::queue::profile::Role;
 use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::WANTED_IDS;
 
-/// A slice starts with the first number of rows. It grows while it's quick, and shrinks if it's too much.
+/// A slice starts with the first number of rows. It grows while the server is quick, and shrinks if it's too much.
 const FIRST_ROWS: u64 = 20_000;
 const MOST_ROWS: u64 = 160_000;
 const FEWEST_ROWS: u64 = 100;
@@ -86,6 +88,8 @@ pub(crate) struct Search {
     sliced: Vec<JobState>,
     slicer: Slicer,
     slice_rows: u64,
+    /// Its bounds were read together with the slice before.
+    next_slice: Option<Slice>,
     slices: u32,
     matches_in_slices: usize,
     failed_tries: u32,
@@ -131,11 +135,14 @@ impl Queue {
     ) -> Result<Search, Error> {
         let began = Instant::now();
         self.ensure_times_for(only)?;
-        let mut conditions = self.conditions(session, only).await?;
+        let (conditions, slicer) = join!(
+            Box::pin(self.conditions(session, only)),
+            Box::pin(self.slicer(session, limits.is_repeated))
+        );
+        let (mut conditions, slicer) = (conditions?, slicer?);
         conditions.values.live = !limits.only_expired;
         conditions.additions.ages_by_due_time =
             !limits.only_expired && conditions.wanted_states() == [JobState::Running];
-        let slicer = self.slicer(session, limits.is_repeated).await?;
         let builder = self.builder();
         let indexed = builder.indexed_states(&self.inner.missing);
         let (mut at_once, mut sliced) = (Vec::new(), Vec::new());
@@ -174,6 +181,7 @@ impl Queue {
             sliced,
             slicer,
             slice_rows: FIRST_ROWS / if self.has_costly_ends() { 4 } else { 1 },
+            next_slice: None,
             slices: 0,
             matches_in_slices: 0,
             failed_tries: 0,
@@ -348,24 +356,32 @@ impl Search {
     }
 
     async fn read_slice(&mut self, session: &Session) -> Result<Stage, Error> {
-        let Some(slice) = self.queue.next_slice(session, &self.slicer, self.slice_rows).await? else {
-            return Ok(Stage::Over);
-        };
-        let (began, can_shrink) = (Instant::now(), self.slice_rows / 4 >= FEWEST_ROWS);
-        let in_slice = self.slicer.condition();
-        let found = match self.read(session, Among::Slice(&in_slice), Some(&slice), false).await {
+        if self.next_slice.is_none() {
+            self.next_slice = self.queue.next_slice(session, &self.slicer, self.slice_rows).await?;
+        }
+        let Some(slice) = self.next_slice.take() else { return Ok(Stage::Over) };
+        let (began, can_shrink) = (session.server_time(), slice.rows / 4 >= FEWEST_ROWS);
+        let (in_slice, queue, rows) = (self.slicer.condition(), self.queue.clone(), self.slice_rows);
+        let mut passed = self.slicer.clone();
+        passed.pass(slice.clone());
+        let looks_ahead = self.may_read_many() && passed.rows_read() < self.limits.rows;
+        let next =
+            async { if looks_ahead { queue.next_slice(session, &passed, rows).await } else { Ok(None) } };
+        let (found, next) = join!(biased; Box::pin(self.read(session, Among::Slice(&in_slice), Some(&slice), false)), Box::pin(next));
+        let found = match found {
             Ok(Some(found)) => found,
             Ok(None) if !can_shrink => return Err(too_many()),
             Err(e) if !can_shrink || e.trouble() != Trouble::TimedOut => return Err(e),
             Ok(None) | Err(_) => {
-                self.slice_rows /= 4;
+                self.slice_rows = slice.rows / 4;
                 return Ok(Stage::Slices);
             }
         };
-        if began.elapsed() < QUICK && found.len() * 4 < MOST_MATCHES {
-            self.slice_rows = (self.slice_rows * 2).min(MOST_ROWS);
+        if session.server_time() - began < QUICK && found.len() * 4 < MOST_MATCHES {
+            self.slice_rows = self.slice_rows.max(slice.rows * 2).min(MOST_ROWS);
         }
-        self.slicer.pass(slice);
+        // After an error, the next step asks again.
+        (self.slicer, self.next_slice) = (passed, next.unwrap_or_default());
         self.slices += 1;
         self.matches_in_slices += found.len();
         self.keep(session, found).await;
@@ -378,6 +394,12 @@ impl Search {
             true => Stage::Over,
             false => Stage::Slices,
         })
+    }
+
+    /// Whether it's worth sending statements that may turn out to be unneeded, to save their round trips. A list that's
+    /// read every few seconds usually ends with its first slice.
+    fn may_read_many(&self) -> bool {
+        !self.limits.is_repeated || self.slices > 0
     }
 
     async fn keep(&mut self, session: &Session, found: Vec<Hit>) {
@@ -432,11 +454,20 @@ impl Search {
             ..self.conditions.values.clone()
         };
         let named = values.named();
-        let rows = if is_patient {
-            sql.rows_patiently(session, &named).await?
-        } else {
-            sql.rows(session, &named).await?
+        let read = async {
+            if is_patient {
+                sql.rows_patiently(session, &named).await
+            } else {
+                sql.rows(session, &named).await
+            }
         };
+        let counts_gaps = self.stage != Stage::StatesAgain && self.limits.counts_unjudged;
+        // A slice bounds what a count reads, so the count needn't wait for the jobs.
+        let counts_ahead = counts_gaps && slice.is_some() && self.may_read_many();
+        let ahead =
+            if counts_ahead { self.queue.gap_counts(&self.conditions, &states, among) } else { Vec::new() };
+        let (rows, counted) = join!(biased; read, Unjudged::read(session, &ahead, &values, is_patient));
+        let rows = rows?;
         let mut found = Vec::new();
         for row in &rows {
             let one = Hit::read(row, self.queue.counting(), self.stage != Stage::Slices)?;
@@ -448,12 +479,16 @@ impl Search {
         if !is_enough {
             return Ok(None);
         }
-        if self.stage != Stage::StatesAgain && self.limits.counts_unjudged {
+        if counts_gaps {
             // Where the list is cut anyway, a count would read more rows than the search did.
             let mut whole = states;
             whole.retain(|state| found.iter().filter(|it| it.job.state == Some(*state)).count() < most);
-            let counts = self.queue.gap_counts(&self.conditions, &whole, among);
-            self.unjudged.add(session, &counts, &values, is_patient).await?;
+            let mut counted = counted?;
+            if !counts_ahead {
+                let counts = self.queue.gap_counts(&self.conditions, &whole, among);
+                counted = Unjudged::read(session, &counts, &values, is_patient).await?;
+            }
+            self.unjudged.add(counted, &whole);
         }
         Ok(Some(found))
     }
