@@ -156,7 +156,13 @@ async fn check_profiles(
             continue;
         }
         let suggested = queue.suggested_indexes(session).await;
-        print(&summary(queue, &statements, rows_in_no_state(session, queue).await, &writes, &suggested))?;
+        // A statement that the server refuses is reported already.
+        let for_claims = match queue.work_refusal() {
+            None => queue.missing_claim_indexes(session).await.unwrap_or_default(),
+            Some(_) => Vec::new(),
+        };
+        let in_no_state = rows_in_no_state(session, queue).await;
+        print(&summary(queue, &statements, in_no_state, &writes, &suggested, &for_claims))?;
         if prints_sql {
             print(&statement_texts(&statements))?;
         }
@@ -324,6 +330,7 @@ fn summary(
     in_no_state: Option<String>,
     writes: &WriteReview,
     suggested_indexes: &[&str],
+    claim_indexes: &[String],
 ) -> String {
     let p = queue.profile();
     let refused = statements.iter().filter_map(|s| s.trouble.as_ref().map(|why| (&s.name, why)));
@@ -350,7 +357,8 @@ fn summary(
         && in_no_state.is_none()
         && writes.warnings.is_empty()
     {
-        let by_index = if scans { "" } else { ", and finds its rows through an index" };
+        let by_index =
+            if scans || !claim_indexes.is_empty() { "" } else { ", and finds its rows through an index" };
         out += &format!("  ✔ works here: every statement is accepted{by_index}\n");
     }
     if !slow.is_empty() {
@@ -362,6 +370,13 @@ fn summary(
         indexes.extend(suggested_indexes);
     }
     out.extend(indexes.iter().map(|sql| format!("    add: {}\n", clean(sql))));
+    if !claim_indexes.is_empty() {
+        out +=
+            "  ▲ the claims of a drain pass over finished jobs, which is fine only while there are few\n";
+        let others =
+            claim_indexes.iter().map(|sql| sql.trim_end_matches(';')).filter(|sql| !indexes.contains(sql));
+        out.extend(others.map(|sql| format!("    add: {}\n", clean(sql))));
+    }
     if let Some(library) = p.library_name().filter(|_| !p.is_of_application()) {
         out += &format!("  library   {library}\n");
     }

@@ -23,6 +23,8 @@ use std::time::Duration;
 pub(crate) use schema::{functions as check_functions, operator_role as check_operator_role};
 pub use server::describe_connection;
 
+use futures_util::future::{LocalBoxFuture, join_all};
+use tokio::join;
 use tokio::time::timeout;
 
 use crate::config;
@@ -49,57 +51,42 @@ pub(crate) async fn run_checks_within(
     probe_timeout: Duration,
 ) -> Result<Vec<Check>, Error> {
     let session = &Session::connect(conninfo, Purpose::Stats).await?;
-    server_figures::set_limits(session, STATEMENT.max(probe_timeout).as_millis(), 100).await?;
+    server_figures::set_limits(session, STATEMENT.max(probe_timeout).as_millis(), 100);
     let mut checks = Checks { session, found: Vec::new(), lost: None };
-    checks.run("version", server::server(session)).await;
-    checks.run("encryption", server::encryption(session)).await;
-    checks.run("round trip", server::round_trip(session)).await;
-    checks.run("connections", server::connections(session)).await;
-    checks.run("notification queue", channel::notification_queue(session)).await;
-    checks.run("settings", settings::settings(session)).await;
-    checks.run("synchronous standby", settings::standbys(session)).await;
-    checks.run("prepared transactions", settings::prepared_transactions(session)).await;
-    checks.run("role", grants::role(session)).await;
-    checks.run("schema", schema::version(session)).await;
-    checks.run(schema::FUNCTIONS, schema::functions(session)).await;
-    checks.run(schema::OPERATOR, schema::operator_role(session)).await;
+    checks
+        .run([check("version", server::server(session)), check("encryption", server::encryption(session))])
+        .await;
+    checks.run([check("round trip", server::round_trip(session))]).await;
+    let of_server = [
+        check("connections", server::connections(session)),
+        check("notification queue", channel::notification_queue(session)),
+        check("settings", settings::settings(session)),
+        check("synchronous standby", settings::standbys(session)),
+        check("prepared transactions", settings::prepared_transactions(session)),
+        check("role", grants::role(session)),
+        check("schema", schema::version(session)),
+        check(schema::FUNCTIONS, schema::functions(session)),
+        check(schema::OPERATOR, schema::operator_role(session)),
+    ];
+    let ((), unfitted, releases) = join!(
+        checks.run(of_server),
+        Box::pin(queue::unopened_profiles(session, &profiles)),
+        queue::release_warnings(session, &profiles)
+    );
     // If this fails, so does the search for queues, which says why.
-    let unfitted = queue::unopened_profiles(session, &profiles).await.unwrap_or_default();
+    let unfitted = unfitted.unwrap_or_default();
     let queues = checks.open_queues(profiles.clone(), &unfitted).await;
-    let releases = async {
-        let lines = queue::release_warnings(session, &profiles).await;
-        Ok(lines.into_iter().map(|line| Check::warn("library release", line)).collect::<Vec<_>>())
-    };
-    checks.run("library release", releases).await;
+    checks.found.extend(releases.into_iter().map(|line| Check::warn("library release", line)));
     if queues.iter().any(|queue| queue.profile().schema != "pgwake") {
-        checks.run("claim success", settings::statement_counts(session, &queues)).await;
+        checks.run([check("claim success", settings::statement_counts(session, &queues))]).await;
     }
-    checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
+    checks.run([check("wake-ups", channel::test_wakeup(session, conninfo, &queues))]).await;
     for queue in &queues {
         let from = checks.found.len();
         let relation = queue.profile().relation();
         let profile =
             unfitted.iter().find(|profile| profile.relation() == relation).unwrap_or(queue.profile());
-        checks.run("grants", grants::of_open_queue(session, queue, profile)).await;
-        if queue.profile().library.is_some() {
-            checks.run("indexes", queue_checks::library_indexes(queue)).await;
-        } else {
-            checks.run("claim index", queue_checks::claim_index(session, queue)).await;
-        }
-        checks.run("invalid indexes", queue_checks::invalid_indexes(session, queue)).await;
-        checks.run("time columns", queue_checks::time_columns(session, queue)).await;
-        checks.run("triggers", triggers::triggers(session, queue)).await;
-        if queue.profile().library.is_none() {
-            checks.run("unclaimable jobs", queue_checks::unclaimable_jobs(session, queue)).await;
-        }
-        checks.run("vacuum", queue_checks::vacuum(session, queue)).await;
-        checks.run("retention", retention::retention(session, queue, worker)).await;
-        checks.run("ids", ids::ids(session, queue)).await;
-        checks.run("partitions", partitions::default_partitions(session, queue)).await;
-        if queue.profile().library.is_none() {
-            checks.run("workers", queue_checks::workers(session, queue)).await;
-            checks.run("leases", queue_checks::leases(session, queue)).await;
-        }
+        checks.run(checks_of_queue(session, queue, profile, worker)).await;
         checks.found.push(channel::queue_channel(queue));
         for finding in &mut checks.found[from..] {
             finding.queue = Some(queue.name().to_owned());
@@ -110,6 +97,51 @@ pub(crate) async fn run_checks_within(
     Ok(checks.finish())
 }
 
+/// `unfitted` is the queue's profile before it was opened.
+fn checks_of_queue<'a>(
+    session: &'a Session,
+    queue: &'a Queue,
+    unfitted: &'a Profile,
+    worker: &'a config::WorkerSettings,
+) -> Vec<Planned<'a>> {
+    let is_plain = queue.profile().library.is_none();
+    let mut all = vec![check("grants", grants::of_open_queue(session, queue, unfitted))];
+    if is_plain {
+        all.push(check("claim index", queue_checks::claim_index(session, queue)));
+    } else {
+        all.push(check("indexes", queue_checks::library_indexes(queue)));
+        all.push(check("claim index", queue_checks::drain_index(session, queue)));
+    }
+    all.push(check("invalid indexes", queue_checks::invalid_indexes(session, queue)));
+    all.push(check("time columns", queue_checks::time_columns(session, queue)));
+    all.push(check("triggers", triggers::triggers(session, queue)));
+    if is_plain {
+        all.push(check("unclaimable jobs", queue_checks::unclaimable_jobs(session, queue)));
+    }
+    all.push(check("vacuum", queue_checks::vacuum(session, queue)));
+    all.push(check("retention", retention::retention(session, queue, worker)));
+    all.push(check("ids", ids::ids(session, queue)));
+    all.push(check("partitions", partitions::default_partitions(session, queue)));
+    if is_plain {
+        all.push(check("workers", queue_checks::workers(session, queue)));
+        all.push(check("leases", queue_checks::leases(session, queue)));
+    }
+    all
+}
+
+/// A check that has yet to run.
+struct Planned<'a> {
+    name: &'static str,
+    findings: LocalBoxFuture<'a, Result<Vec<Check>, Error>>,
+}
+
+fn check<'a, F: IntoIterator<Item = Check>>(
+    name: &'static str,
+    findings: impl Future<Output = Result<F, Error>> + 'a,
+) -> Planned<'a> {
+    Planned { name, findings: Box::pin(async move { findings.await.map(Vec::from_iter) }) }
+}
+
 struct Checks<'a> {
     session: &'a Session,
     found: Vec<Check>,
@@ -118,20 +150,20 @@ struct Checks<'a> {
 }
 
 impl Checks<'_> {
-    /// Adds the findings of a check, or an "unknown" with the reason.
-    async fn run<F: IntoIterator<Item = Check>>(
-        &mut self,
-        check: &str,
-        findings: impl Future<Output = Result<F, Error>>,
-    ) {
-        if self.lost.is_some() {
-            return self.found.push(Check::unknown(check, "not checked: the session was lost"));
-        }
-        match timeout(CHECK, findings).await.unwrap_or(Err(Error::Deadline(CHECK))) {
-            Ok(found) => self.found.extend(found),
-            Err(e) => {
-                self.found.push(Check::unknown(check, not_checked(&e)));
-                self.notice_loss(&e).await;
+    /// Runs checks together, because each round trip may be slow. Adds the findings of each, or an "unknown" with the reason.
+    async fn run<'a>(&mut self, checks: impl IntoIterator<Item = Planned<'a>>) {
+        let was_lost = self.lost.is_some();
+        let run = async |Planned { name, findings }: Planned<'a>| {
+            (name, if was_lost { None } else { Some(timeout(CHECK, findings).await) })
+        };
+        for (name, outcome) in join_all(checks.into_iter().map(run)).await {
+            match outcome.map(|timed| timed.unwrap_or(Err(Error::Deadline(CHECK)))) {
+                Some(Ok(found)) => self.found.extend(found),
+                Some(Err(e)) if self.lost.is_none() => {
+                    self.found.push(Check::unknown(name, not_checked(&e)));
+                    self.notice_loss(&e).await;
+                }
+                _ => self.found.push(Check::unknown(name, "not checked: the session was lost")),
             }
         }
     }
@@ -209,7 +241,7 @@ impl Checks<'_> {
         let first = self.found.len();
         for profile in unfitted.iter().filter(|profile| known.insert(profile.relation())) {
             let from = self.found.len();
-            self.run("grants", grants::of_closed_queue(self.session, profile)).await;
+            self.run([check("grants", grants::of_closed_queue(self.session, profile))]).await;
             self.found[from..].iter_mut().for_each(|f| f.queue = Some(profile.name.clone()));
         }
         self.found.len() > first

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tokio::join;
 use tokio_postgres::types::Type;
 
 use super::or_pass;
@@ -14,6 +15,7 @@ use crate::text::{clean, count, counted, percent, quote_ident, quote_literal};
 
 /// Without an index, a queue with this many rows nearly stops.
 const LARGE: u64 = 100_000;
+const SLOWS_A_DRAIN: u64 = 20_000;
 /// Dead rows are reported only above this count. By default, autovacuum starts at 50 rows plus 20% of the table.
 const DEAD: u64 = 10_000;
 
@@ -29,6 +31,22 @@ pub(super) async fn claim_index(session: &Session, queue: &Queue) -> Result<Chec
     let is_large = rows.is_some_and(|n| n >= LARGE);
     let check = if is_large { Check::fail(CHECK, text) } else { Check::warn(CHECK, text) };
     Ok(check.sql_all(missing))
+}
+
+/// The application's own workers may not need this index, so it's advised only for a large table.
+pub(super) async fn drain_index(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
+    if queue.work_refusal().is_some() {
+        return Ok(Vec::new());
+    }
+    let (missing, facts) = join!(queue.missing_claim_indexes(session), queue.table_facts(session));
+    let (missing, rows) = (missing?, facts?.and_then(|facts| facts.live));
+    if missing.is_empty() || rows.is_none_or(|rows| rows < SLOWS_A_DRAIN) {
+        return Ok(Vec::new());
+    }
+    Ok(vec![
+        Check::warn("claim index", "missing: the claims of a drain pass over the finished jobs")
+            .sql_all(missing),
+    ])
 }
 
 /// Suggests a DDL statement only where it's known that no worker minds.

@@ -10,7 +10,7 @@ use crate::text::age;
 const ENDS: i64 = 100;
 
 /// `None` if jobs don't wait, jobs get done, or a release may free what the others wait for. It's only a hint, so a figure
-/// that can't be read gives none.
+/// that can't be read, or only without an index, gives none.
 pub(super) async fn warning(scene: Scene<'_>) -> Result<Option<String>, Error> {
     match stalled_s(scene).await {
         Ok(seconds) => Ok(seconds.map(|seconds| {
@@ -22,6 +22,9 @@ pub(super) async fn warning(scene: Scene<'_>) -> Result<Option<String>, Error> {
 }
 
 async fn stalled_s(Scene { session, queue, .. }: Scene<'_>) -> Result<Option<f64>, Error> {
+    if !queue.is_oldest_cheap(session).await? {
+        return Ok(None);
+    }
     let late_s = Thresholds::default().oldest_ready_s;
     let (oldest_s, _) = queue.oldest_ready(session).await?;
     let Some(mut waited_s) = oldest_s.filter(|seconds| *seconds > late_s) else { return Ok(None) };

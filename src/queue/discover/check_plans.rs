@@ -1,15 +1,22 @@
 //! Checks the plans of the statements that pgwake would run on a queue. EXPLAIN without ANALYZE executes nothing.
 
+use futures_util::future::join_all;
 use serde_json::Value;
+use tokio::join;
 
 use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
-use crate::queue::plans::{AS_MONITOR, Affordable, PresentIndexes, flaw, relations, scans, sizes};
+use crate::queue::plans::{
+    AS_MONITOR, Affordable, PresentIndexes, flaw, partial_indexes, relations, scans, sizes,
+};
 use crate::queue::sql::{Shown, Usage};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::WANTED_ID;
+use crate::queue::statement::{Statement, required};
 use crate::text::clean_block;
+
+/// Statements that are explained together. Each of them would wait for a lock on the table.
+const TOGETHER: usize = 16;
 
 /// Sample ids. Any type of id column accepts one of them.
 const IDS: [&str; 6] = [
@@ -60,31 +67,46 @@ impl Queue {
     /// Fails only if the session is lost, or a table is locked. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
         let mut out = Vec::new();
-        for Shown { name, statement, usage } in self.inner.sql.shown() {
-            let mut checked = CheckedStatement {
-                sql: clean_block(statement.text()),
-                pass: matches!(usage, Usage::EveryPass(_)),
-                flaw: None,
-                trouble: None,
-                scans_table: false,
-                plan: Value::Null,
-                name,
-            };
-            match self.explain(session, usage, statement).await {
-                Ok(Some(plan)) => {
-                    let plan = &plan[0]["Plan"];
-                    let most = Affordable::every_second(&self.inner.library);
-                    checked.flaw = flaw(plan, &sizes(session, &relations(plan)).await?, most);
-                    checked.plan = plan.clone();
-                    checked.scans_table = scans(plan, &self.profile().table);
-                }
-                Ok(None) => {}
-                Err(e) if e.is_session_lost() || e.trouble() == Trouble::Locked => return Err(e),
-                Err(e) => checked.trouble = Some(e.to_string()),
+        for some in self.inner.sql.shown().chunks(TOGETHER) {
+            for checked in join_all(some.iter().map(|shown| self.check_one(session, shown))).await {
+                out.push(checked?);
             }
-            out.push(checked);
         }
         Ok(out)
+    }
+
+    async fn check_one(&self, session: &Session, shown: &Shown<'_>) -> Result<CheckedStatement, Error> {
+        let mut checked = CheckedStatement {
+            sql: clean_block(shown.statement.text()),
+            pass: matches!(shown.usage, Usage::EveryPass(_)),
+            flaw: None,
+            trouble: None,
+            scans_table: false,
+            plan: Value::Null,
+            name: shown.name.clone(),
+        };
+        match self.explain(session, shown.usage, shown.statement).await {
+            Ok(Some(plan)) => {
+                let plan = &plan[0]["Plan"];
+                let names = relations(plan);
+                let (sizes, partial) = join!(sizes(session, &names), partial_indexes(session, plan));
+                checked.flaw = flaw(plan, &sizes?, Affordable::every_second(&self.inner.library));
+                checked.plan = plan.clone();
+                checked.scans_table = scans(plan, &self.profile().table, &partial?);
+            }
+            Ok(None) => {}
+            Err(e) if e.is_session_lost() || e.trouble() == Trouble::Locked => return Err(e),
+            Err(e) => checked.trouble = Some(e.to_string()),
+        }
+        Ok(checked)
+    }
+
+    /// Whether the oldest ready job is found without passing over a large table.
+    pub(crate) async fn is_oldest_cheap(&self, session: &Session) -> Result<bool, Error> {
+        let plan = required(&self.inner.sql.oldest_ready)?.plan(session, AS_MONITOR, &[]).await?;
+        let plan = &plan[0]["Plan"];
+        let sizes = sizes(session, &relations(plan)).await?;
+        Ok(flaw(plan, &sizes, Affordable::every_second(&self.inner.library)).is_none())
     }
 
     /// The indexes that the profile suggests for its figures, and that the table lacks.

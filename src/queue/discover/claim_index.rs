@@ -2,15 +2,13 @@
 
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
-use crate::queue::plans::walk;
+use crate::queue::plans::{PresentIndexes, is_unbounded, partial_indexes, walk};
+use crate::queue::profile::WorkSql;
+use crate::queue::statement::required;
 
 /// Makes the planner prefer any index to a sequential scan or a sort, as worker sessions do.
-const BY_ANY_INDEX: &[(&str, &str)] = &[
-    ("enable_seqscan", "off"),
-    ("enable_bitmapscan", "off"),
-    ("enable_sort", "off"),
-    ("enable_incremental_sort", "off"),
-];
+const AS_WORKER: &[(&str, &str)] =
+    &[("enable_seqscan", "off"), ("enable_bitmapscan", "off"), ("enable_sort", "off")];
 
 impl Queue {
     /// Returns statements that create the missing indexes. Without those indexes, each claim reads the whole table. The
@@ -18,6 +16,9 @@ impl Queue {
     pub async fn missing_claim_indexes(&self, session: &Session) -> Result<Vec<String>, Error> {
         if !self.inner.has_pages {
             return Ok(Vec::new());
+        }
+        if let Some(work) = self.inner.completed.work.sql() {
+            return Ok(Vec::from_iter(self.missing_index_of_layout(session, work).await?));
         }
         let p = self.profile();
         let (rel, id) = (p.relation(), p.id());
@@ -28,12 +29,13 @@ impl Queue {
             }
             _ => vec![(p.due(), p.live())],
         };
+        let by_any_index = [AS_WORKER, &[("enable_incremental_sort", "off")]].concat();
         let mut missing = Vec::new();
         for (order, condition) in orders {
             let sql = format!(
                 "select 1 from {rel} t where {condition} and {order} <= now() order by {order}, {id} limit 10"
             );
-            let plan = session.explain(BY_ANY_INDEX, &sql, &[]).await?;
+            let plan = session.explain(&by_any_index, &sql, &[]).await?;
             let mut reads_all = false;
             walk(&plan[0]["Plan"], &mut |node| {
                 let kind = node["Node Type"].as_str().unwrap_or_default();
@@ -46,5 +48,23 @@ impl Queue {
             }
         }
         Ok(missing)
+    }
+
+    /// Sorting the waiting jobs is no flaw here, because a worker lists them once for many claims.
+    async fn missing_index_of_layout(
+        &self,
+        session: &Session,
+        work: &WorkSql,
+    ) -> Result<Option<String>, Error> {
+        let Some(index) = &work.claim_index else { return Ok(None) };
+        let plan = required(&self.inner.sql.pick)?.plan(session, AS_WORKER, &[]).await?;
+        let (plan, relation) = (&plan[0]["Plan"], self.profile().relation());
+        let (partial, present) =
+            tokio::join!(partial_indexes(session, plan), PresentIndexes::read(session, &relation));
+        let partial = partial?;
+        let names_state = |condition: &str| index.state_columns.iter().any(|name| condition.contains(name));
+        let mut reads_all = false;
+        walk(plan, &mut |node| reads_all |= is_unbounded(node, &partial, names_state));
+        Ok((reads_all && !present.has(&index.create)).then(|| format!("{};", index.create)))
     }
 }

@@ -47,10 +47,41 @@ pub(in crate::queue) fn walk(node: &Value, visit: &mut impl FnMut(&Value)) {
     }
 }
 
-/// Whether a plan reads this table without an index.
-pub(in crate::queue) fn scans(plan: &Value, table: &str) -> bool {
+/// The indexes of a plan that have only some of their table's rows.
+pub(in crate::queue) async fn partial_indexes(
+    session: &Session,
+    plan: &Value,
+) -> Result<Vec<String>, Error> {
+    let names = Vec::from_iter(relations(plan));
+    let sql = "select relname::text from pg_class c join pg_index i on i.indexrelid = c.oid
+               where relname = any ($1) and indpred is not null";
+    session
+        .query_catalog(sql, &[(&names, Type::TEXT_ARRAY)])
+        .await?
+        .iter()
+        .map(|row| row.field(0))
+        .collect()
+}
+
+/// Whether a node may pass over all rows of its table. An index bounds them only if it's `partial`, or by a condition
+/// that `narrows`.
+pub(in crate::queue) fn is_unbounded(
+    node: &Value,
+    partial: &[String],
+    narrows: impl Fn(&str) -> bool,
+) -> bool {
+    let Some(index) = node["Index Name"].as_str() else { return node["Node Type"] == "Seq Scan" };
+    node["Filter"].is_string()
+        && !partial.iter().any(|name| name == index)
+        && !node["Index Cond"].as_str().is_some_and(narrows)
+}
+
+/// Whether a plan finds its rows in this table without an index that bounds them.
+pub(in crate::queue) fn scans(plan: &Value, table: &str, partial: &[String]) -> bool {
     let mut found = false;
-    walk(plan, &mut |node| found |= node["Node Type"] == "Seq Scan" && node["Relation Name"] == table);
+    walk(plan, &mut |node| {
+        found |= node["Relation Name"] == table && is_unbounded(node, partial, |_| true)
+    });
     found
 }
 
@@ -130,6 +161,21 @@ fn is_expensive(node: &Value, most: Affordable) -> bool {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn an_index_bounds_the_rows_only_by_its_own_condition_or_the_statements() {
+        let partial = ["waiting".to_owned()];
+        for (mut node, reads_all) in [
+            (json!({"Node Type": "Seq Scan"}), true),
+            (json!({"Index Name": "key", "Filter": "x"}), true),
+            (json!({"Index Name": "key"}), false),
+            (json!({"Index Name": "key", "Filter": "x", "Index Cond": "y"}), false),
+            (json!({"Index Name": "waiting", "Filter": "x"}), false),
+        ] {
+            node["Relation Name"] = json!("jobs");
+            assert_eq!(scans(&node, "jobs", &partial), reads_all, "{node}");
+        }
+    }
 
     #[test]
     fn plans_that_read_or_sort_too_much_have_a_flaw() {

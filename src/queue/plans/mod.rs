@@ -4,7 +4,9 @@ mod explain;
 mod missing_indexes;
 mod present_indexes;
 
-pub(super) use explain::{AS_MONITOR, Affordable, flaw, relations, scans, sizes, walk};
+pub(super) use explain::{
+    AS_MONITOR, Affordable, flaw, is_unbounded, partial_indexes, relations, scans, sizes, walk,
+};
 pub use missing_indexes::{MissingFigures, Part};
 pub(super) use missing_indexes::{figures_of, find_missing};
 pub(super) use present_indexes::PresentIndexes;

@@ -115,6 +115,27 @@ impl<'a> LayoutSql<'a> {
         rules
     }
 
+    /// Holds for every row that a claim may take, and for no finished one. It has no clock and no SQL of the user, so an
+    /// index can have it. `None` if no column marks finished rows.
+    pub(super) fn unfinished_rows(self) -> Option<String> {
+        let mut is_unmarked = Vec::new();
+        for Marker { state, role, is_unset, .. } in self.markers() {
+            if role != Role::Attempts && state.is_some_and(JobState::is_finished) {
+                is_unmarked.push(is_unset);
+            }
+        }
+        let mut ways = Vec::new();
+        for Rule { state, condition, .. } in self.word_rules() {
+            match state {
+                JobState::Ready => ways.push(all([&condition].into_iter().chain(&is_unmarked))),
+                JobState::Running => ways.push(condition),
+                _ => {}
+            }
+        }
+        let is_kept = self.column(Role::DeletedAt).map(|column| column.marks(false));
+        Some(all([any(ways.into_iter())].iter().chain(&is_kept))).filter(|rows| rows != "true")
+    }
+
     /// The rows that would wait, but are in no state by `conditions.unclear`.
     pub(super) fn unclear_rows(self) -> Option<String> {
         self.layout.conditions.unclear.as_ref()?;

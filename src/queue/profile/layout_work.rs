@@ -2,15 +2,18 @@
 //!
 //! These are pieces for the statements in `work/sql`, which explain the parameters.
 
-use super::Profile;
+use std::collections::HashSet;
+
 use super::layout::Role;
 use super::layout_sql::{LayoutSql, any};
 use super::library::Library;
 use super::template::JOB_ID;
 use super::work_writes::{WorkWrites, name_in};
 use super::writes::Transition;
+use super::{Column, Profile};
 use crate::model::JobState;
 use crate::queue::statement::parameters::{HOLDER, TOKEN};
+use crate::text::quote_ident;
 
 /// A shorter column can't tell workers or claims apart.
 const SHORTEST_NAME: i32 = 12;
@@ -43,11 +46,20 @@ pub(in crate::queue) struct WorkSql {
     pub due_order: String,
     /// The order of claims, if the profile gives one.
     pub own_order: Option<String>,
+    /// The index with which a claim passes over no finished row. `None` if the table keeps none.
+    pub claim_index: Option<ClaimIndex>,
     pub lease_end: Option<LeaseEnd>,
     /// Whether a job became due later than it was created, so that no wake-up announced it.
     pub is_timed: String,
     pub holds_delays: bool,
     pub writes: WorkWrites,
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct ClaimIndex {
+    pub create: String,
+    /// The columns that tell finished rows from the others.
+    pub state_columns: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -113,6 +125,7 @@ impl LayoutSql<'_> {
             due,
             due_order: self.due_order(&library),
             own_order: self.own_order(&library),
+            claim_index: self.claim_index(),
             lease_end: self.end_of_claim(&library),
             is_timed,
             holds_delays: self.delay_column().is_some()
@@ -152,18 +165,45 @@ impl LayoutSql<'_> {
         let mut keys = Vec::new();
         for key in self.layout.sort_keys() {
             let column = self.shape.column(key.column)?;
-            let direction = match (key.is_descending, column.not_null) {
-                (false, _) => "",
-                (true, true) => " desc",
-                (true, false) => " desc nulls last",
-            };
-            keys.push(column.sql() + direction);
+            keys.push(column.sql() + direction(column, key.is_descending));
             // Later keys would only keep the key's index from giving the order.
             if self.shape.key == [column.name.as_str()] {
                 return Some(keys.join(", "));
             }
         }
         (!keys.is_empty()).then(|| format!("{}, {}", keys.join(", "), self.due_order(library)))
+    }
+
+    /// It has the columns of the claim's order, up to the key.
+    fn claim_index(self) -> Option<ClaimIndex> {
+        let unfinished = self.unfinished_rows().filter(|_| !self.layout.deletes_done())?;
+        let mut order = Vec::new();
+        for key in self.layout.sort_keys() {
+            order.push((self.shape.column(key.column)?, key.is_descending));
+        }
+        order.extend(self.column(Role::RunAt).or(self.column(Role::CreatedAt)).map(|time| (time, false)));
+        order.extend(self.shape.key.iter().filter_map(|name| Some((self.shape.column(name)?, false))));
+        let mut seen = HashSet::new();
+        let mut columns = Vec::new();
+        for (column, is_descending) in order {
+            if seen.insert(&column.name) {
+                columns.push(quote_ident(&column.name) + direction(column, is_descending));
+            }
+            if self.shape.key == [column.name.as_str()] {
+                break;
+            }
+        }
+        let is_state = |name: &&String| unfinished.contains(&format!("t.{}", quote_ident(name)));
+        let names = self.shape.columns.iter().map(|column| &column.name);
+        (!columns.is_empty()).then(|| ClaimIndex {
+            create: format!(
+                "create index concurrently on {} ({}) where {}",
+                self.shape.relation(),
+                columns.join(", "),
+                unfinished.replace("t.\"", "\"")
+            ),
+            state_columns: names.filter(is_state).cloned().collect(),
+        })
     }
 
     fn end_of_claim(self, library: &Library) -> Option<LeaseEnd> {
@@ -219,5 +259,13 @@ impl LayoutSql<'_> {
             }
         }
         None
+    }
+}
+
+fn direction(column: &Column, is_descending: bool) -> &'static str {
+    match (is_descending, column.not_null) {
+        (false, _) => "",
+        (true, true) => " desc",
+        (true, false) => " desc nulls last",
     }
 }
