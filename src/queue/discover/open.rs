@@ -14,9 +14,10 @@ use super::listing::find_library_table;
 use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
 use super::recognize::{ChannelFinder, Draft, Memory};
+use super::releases::fitting_releases;
 use super::skipped::Obstacle;
 use super::writes::read_error_form;
-use crate::model::Trouble;
+use crate::model::{ErrorDetails, Trouble};
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used, fill};
 use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
@@ -77,12 +78,23 @@ impl QueueError {
             return self;
         }
         let library = profile.library_name();
-        let difference =
-            library.map(|library| format!("looks like one of {library}, but has no column {missing}"));
+        let releases = fitting_releases(profile).map(|text| format!(" ({text})")).unwrap_or_default();
+        let difference = library
+            .map(|library| format!("looks like one of {library}, but has no column {missing}{releases}"));
         Self::Resembles { table: profile.typed_table(), difference }
     }
 
-    /// Whether that's so, and the user has named none of these profiles.
+    /// If the server refuses a built-in profile's SQL, the table is probably of another release.
+    fn naming_releases(self, profile: &Profile) -> Self {
+        let Self::Pg(error) = &self else { return self };
+        let is_misfit = error.is_misfit() && Obstacle::of(&self) == Obstacle::Misfit;
+        let Some(releases) = fitting_releases(profile).filter(|_| is_misfit) else { return self };
+        let problem =
+            Problem::OtherRelease { table: profile.typed_table(), error: error.details(), releases };
+        Self::Problem { queue: profile.name.clone(), problem }
+    }
+
+    /// Whether it lacks a column, and the user has named none of these profiles.
     pub(crate) fn is_misfit_among(&self, profiles: &[Profile]) -> bool {
         self.lacks_column() && profiles.iter().all(|profile| profile.optional)
     }
@@ -113,7 +125,7 @@ pub enum Problem {
         columns: String,
     },
     /// The table lacks columns that the profile names.
-    #[error("table {table} has no column {missing}; it has {columns}")]
+    #[error("table {table} has no column {missing}; it has {columns}{releases}")]
     NoColumn {
         /// Its schema and name.
         table: String,
@@ -121,6 +133,20 @@ pub enum Problem {
         missing: String,
         /// Those that it has.
         columns: String,
+        /// For a library's table, "; " and the releases that fit.
+        releases: String,
+    },
+    /// The server refuses the statements of a library's profile.
+    #[error(
+        "table {table} can't be read ({error}); {releases}; for another release, describe it with --profile FILE"
+    )]
+    OtherRelease {
+        /// Its schema and name.
+        table: String,
+        /// The server's answer.
+        error: ErrorDetails,
+        /// Names the releases that fit.
+        releases: String,
     },
     /// The role may not read the table.
     #[error(
@@ -218,7 +244,8 @@ impl Table {
             Some(Problem::Absent { what: format!("table {table}"), database, todo })
         } else if !missing.is_empty() {
             let columns = self.shape.columns.iter().map(|c| clean(&c.name)).collect::<Vec<_>>().join(", ");
-            Some(Problem::NoColumn { table, missing: missing.join(", "), columns })
+            let releases = fitting_releases(profile).map(|text| format!("; {text}")).unwrap_or_default();
+            Some(Problem::NoColumn { table, missing: missing.join(", "), columns, releases })
         } else if !may_read {
             Some(Problem::NoGrant { role, table, schema })
         } else {
@@ -335,7 +362,10 @@ pub(super) async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<
     let mut opened = Vec::with_capacity(profiles.len());
     for some in profiles.chunks(BATCH) {
         let batch = Batch::new(some, profiles.len() > BATCH);
-        opened.extend(join_all(some.iter().map(|p| Queue::open_in(session, p.clone(), &batch))).await);
+        let all = join_all(some.iter().map(|p| Queue::open_in(session, p.clone(), &batch))).await;
+        for (queue, profile) in all.into_iter().zip(some) {
+            opened.push(queue.map_err(|error| error.naming_releases(profile)));
+        }
         if opened.iter().any(|queue| matches!(queue, Err(QueueError::Pg(e)) if e.is_session_lost())) {
             break;
         }

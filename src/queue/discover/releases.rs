@@ -140,6 +140,15 @@ pub(crate) async fn unsupported_releases(session: &Session) -> Result<Vec<Unsupp
     Ok(found)
 }
 
+/// Names the releases that the built-in profiles of this library fit. `None` for a profile of one's own.
+pub(super) fn fitting_releases(profile: &Profile) -> Option<String> {
+    let library = profile.library.as_deref().filter(|_| profile.is_builtin())?;
+    Some(match RANGES.iter().find(|range| range.profile == library.profile_name) {
+        Some(range) => format!("pgwake supports {} {}", range.library, range.releases),
+        None => format!("pgwake's profile is for {} {}", library.library, library.version.as_ref()?),
+    })
+}
+
 /// Warnings about unsupported releases, unless the user has named only other profiles. No command fails because of them.
 pub(crate) async fn release_warnings(session: &Session, profiles: &[Profile]) -> Vec<String> {
     let has_range = |profile: &Profile| RANGES.iter().any(|range| range.profile == profile.usual_name());

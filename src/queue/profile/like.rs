@@ -32,6 +32,8 @@ fn expand(mut own: Spanned<DeTable<'_>>) -> Result<Spanned<DeTable<'_>>, Error> 
     if !merged.contains_key("library") {
         return Err(Error::custom("like: must name the profile of a library; copy any other profile"));
     }
+    let attempts = column_of_attempts(&merged);
+    let inherits_columns = !own.get_ref().contains_key("has");
     if let Some(paths) = &without {
         remove_parts(&mut merged, paths.get_ref())?;
     }
@@ -60,7 +62,19 @@ fn expand(mut own: Spanned<DeTable<'_>>) -> Result<Spanned<DeTable<'_>>, Error> 
         }
         merged.insert(key, value);
     }
+    // Early releases count no attempts. A profile for one of them says so, and then needs no such column.
+    if inherits_columns
+        && attempts != column_of_attempts(&merged)
+        && let Some(DeValue::Array(has)) = merged.get_mut("has").map(Spanned::get_mut)
+    {
+        *has = has.iter().filter(|name| name.get_ref().as_str() != attempts.as_deref()).cloned().collect();
+    }
     Ok(Spanned::new(span, merged))
+}
+
+fn column_of_attempts(profile: &DeTable<'_>) -> Option<String> {
+    let sql = profile.get("job")?.get_ref().get("attempts")?.get_ref().as_str()?;
+    sql.strip_prefix("t.").map(str::to_owned)
 }
 
 fn builtin_text(like: &DeValue<'_>) -> Result<&'static str, Error> {

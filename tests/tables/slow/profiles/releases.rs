@@ -181,3 +181,47 @@ fn a_mistake_in_a_profile_that_is_like_another_is_reported_in_one_line() {
         assert!(error.contains(expected) && !error.contains('\n'), "{error}");
     }
 }
+
+/// PgQueuer's table with a scheduled job. Before 1.0, its type has no status `failed`.
+fn early_pgqueuer(more_columns: &str) -> String {
+    format!(
+        "create type pgqueuer_status as enum ('queued', 'picked', 'successful', 'exception', 'canceled', 'deleted');
+         create table pgqueuer (id serial primary key, priority int, queue_manager_id uuid,
+           created timestamptz default now(), updated timestamptz default now(), heartbeat timestamptz default now(),
+           execute_after timestamptz, status pgqueuer_status, entrypoint text, payload bytea {more_columns});
+         insert into pgqueuer (status, entrypoint, execute_after) values ('queued', 'mail', now() + '1 hour');"
+    )
+}
+
+#[tokio::test]
+async fn pgqueuer_before_1_0_is_guessed_and_is_never_left_out_of_a_check() {
+    for more_columns in ["", ", dedupe_key text"] {
+        let db = database_with(&early_pgqueuer(more_columns)).await;
+        assert_eq!(pgwake(&db, &["migrate"]).code, 0);
+        for args in [&["check"][..], &["check", "--profile", "pgqueuer"]] {
+            let ran = pgwake(&db, args);
+            assert!(ran.code == 3 && ran.out.contains("PgQueuer 1.0 to 1.6"), "{ran:?}");
+        }
+        let ran = pgwake(&db, &["check", "--table", "pgqueuer"]);
+        assert_eq!(ran.code, 0, "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_librarys_table_that_the_server_wont_read_is_unknown_and_names_the_releases() {
+    let db = database_with(&early_pgqueuer(", dedupe_key text, attempts int")).await;
+    for args in [&["check"][..], &["check", "--profile", "pgqueuer"]] {
+        let ran = pgwake(&db, args);
+        assert!(ran.code == 3 && ran.out.contains("PgQueuer 1.0 to 1.6"), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_stored_profile_for_pgqueuer_before_1_0_needs_no_attempts() {
+    let db = database_with(&early_pgqueuer(", dedupe_key text")).await;
+    let text = "name = 'old'\nlike = 'pgqueuer'\n\
+        without = ['job.attempts', 'job.has_failed', 'job.error', 'job.lost_runs']\nstates.failed = 'false'";
+    let profiles = [Profile::parse(text, "old.toml").unwrap()];
+    let session = crate::support::queue::session(&db).await;
+    assert_eq!(pgwake::queue::open_all(&session, &profiles).await.unwrap().len(), 1);
+}
