@@ -42,7 +42,7 @@ const RANGES: [Range; 4] = [
         releases: "9 to 12.40",
         versions: Some(Versions { table: "version", column: "version", oldest: 20, newest: 48 }),
     },
-    Range { profile: "procrastinate", library: "Procrastinate", releases: "2.0 to 3.10", versions: None },
+    Range { profile: "procrastinate", library: "Procrastinate", releases: "2.0 to 3.12", versions: None },
     Range {
         profile: "graphile-worker",
         library: "Graphile Worker",

@@ -123,6 +123,16 @@ async fn a_procrastinate_job_names_the_earlier_job_that_waits_for_its_lock() {
     table.sql("update procrastinate_jobs set lock = 'crm'").await;
     let ran = table.run(Whole, &["job", "2"]);
     assert!(ran.out.contains("the lock crm, which job 1 gets first"), "{ran:?}");
+
+    // Since 3.12, a mutex is held only by a job that's due.
+    table.sql("alter table procrastinate_jobs add lock_mode text not null default 'ordered'").await;
+    for (change, is_first) in
+        [("'ordered'", true), ("'mutex'", false), ("'mutex', scheduled_at = now()", true)]
+    {
+        table.sql(&format!("update procrastinate_jobs set lock_mode = {change} where id = 1")).await;
+        let ran = table.run(Whole, &["job", "2"]);
+        assert_eq!(ran.out.contains("job 1 gets first"), is_first, "{change}: {ran:?}");
+    }
 }
 
 #[tokio::test]
