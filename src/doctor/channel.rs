@@ -63,9 +63,18 @@ pub(super) async fn test_wakeup(
     } else {
         Check::pass("pooler", if session.is_behind_pooler() { "in session mode" } else { "none" })
     });
-    let long = probe.others.into_iter().filter_map(|wake| event_text(&Message::Wake(wake)));
-    let advice = "if your workers read the job from the table, send only 'ready'";
-    out.extend(long.map(|text| Check::warn("payloads", text).advice(advice)));
+    for wake in probe.others {
+        // What a library sends is not up to its users.
+        let is_of_library = |queue: &Queue| {
+            matches!(Owner::of(queue), Owner::Library(_)) && queue.channels().any(|own| own == wake.channel)
+        };
+        if !queues.iter().any(is_of_library)
+            && let Some(text) = event_text(&Message::Wake(wake))
+        {
+            let advice = "if your workers read the job from the table, send only 'ready'";
+            out.push(Check::warn("payloads", text).advice(advice));
+        }
+    }
     Ok(out)
 }
 

@@ -263,6 +263,13 @@ async fn a_large_notification_payload_is_reported_by_its_length_only() {
         while_repeating(&db, &db.connect().await, send, 0.002, || doctor(db.conninfo(), &[])).await;
     let finding = report.trouble("payloads", "a notification on pgwake_work carries 300 bytes");
     assert!(!finding.to_string().contains("secret"), "{finding}");
+
+    let db = database_on(&server).await;
+    let client = db.connect().await;
+    sql(&client, include_str!("../../../libraries/fixtures/river.sql")).await;
+    let send = "select pg_notify('public.river_insert', repeat('x', 153))";
+    let report = while_repeating(&db, &client, send, 0.002, || doctor(db.conninfo(), &[])).await;
+    assert!(!report.has_trouble("payloads"), "a library fills its own channel");
 }
 
 #[tokio::test]
