@@ -2,7 +2,7 @@
 
 use super::or_pass;
 use crate::model::{Check, Standing};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Session, StatementStatistics};
 use crate::queue::{Fact, Queue};
 use crate::text::{age, clean, quote_literal};
 
@@ -12,6 +12,9 @@ const SETTINGS: &str = "\
 select name::text, coalesce(reset_val, ''), source::text,
        format('role %I in database %I', current_user, current_database())
 from pg_settings where vartype <> 'string'";
+
+/// Hosted servers refuse ALTER SYSTEM.
+const ON_SERVER: &str = "change it in your host's settings, or on a server of your own, run";
 
 pub(super) async fn settings(session: &Session) -> Result<Vec<Check>, Error> {
     let rows = session.query(SETTINGS, &[]).await?;
@@ -114,10 +117,27 @@ pub(super) async fn statement_counts(session: &Session, queues: &[Queue]) -> Res
     if let Some([why, ..]) = lacks.as_deref() {
         return Ok(Check::pass(CHECK, format!("unknown: {why}")));
     }
-    Ok(match session.steps_to_statement_statistics().await? {
-        None => Check::pass(CHECK, "estimated from pg_stat_statements"),
-        Some(steps) => Check::pass(CHECK, format!("for an estimate, {steps}")),
-    })
+    let statistics = StatementStatistics::find(session).await?;
+    if !statistics.grants.is_empty() {
+        let check = Check::warn(CHECK, "unknown: this role may not use pg_stat_statements");
+        return Ok(check.advice("ask the owner of the extension to run").sql_all(statistics.grants));
+    }
+    if statistics.is_off {
+        let check = Check::warn(CHECK, "unknown: pg_stat_statements.track is none, so no claim is counted");
+        return Ok(check
+            .advice(ON_SERVER)
+            .sql("alter system set pg_stat_statements.track = top;")
+            .sql("select pg_reload_conf();"));
+    }
+    if let Some(steps) = statistics.steps() {
+        return Ok(Check::pass(CHECK, format!("for an estimate, {steps}")));
+    }
+    let function = match statistics.usable_function(session).await {
+        Err(Error::NotApplicable(why)) => return Ok(Check::warn(CHECK, format!("unknown: {why}"))),
+        function => function?,
+    };
+    session.query(&format!("select from {function}(false) limit 1"), &[]).await?;
+    Ok(Check::pass(CHECK, "estimated from pg_stat_statements"))
 }
 
 /// The number of standbys that a commit waits for: `FIRST n (…)`, `ANY n (…)`, `n (…)`, or a list, which means 1.

@@ -51,6 +51,7 @@ pub(crate) use served_tables::word_for_table;
 pub(crate) use session::{DEADLINE, Param};
 pub(crate) use skeleton::fill;
 pub(crate) use slots::Slots;
+pub(crate) use statement_statistics::StatementStatistics;
 pub(crate) use tick::end_on_tick;
 #[cfg_attr(feature = "internals", visibility::make(pub))]
 pub(crate) use {

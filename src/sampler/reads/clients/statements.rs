@@ -8,7 +8,7 @@ use tokio_postgres::types::Type;
 
 use crate::estimate::Calls;
 use crate::model::{ClaimRates, Trouble};
-use crate::postgres::{Error, Fields, Param, Session, Used, column, fill, raw_text};
+use crate::postgres::{Error, Fields, Param, Session, StatementStatistics, column, fill, raw_text};
 use crate::queue::profile::{ClaimForm, Profile};
 use crate::queue::{Fact, Queue};
 use crate::sampler::pacer::{Periodic, SmallRead};
@@ -20,21 +20,12 @@ const QUICK_READS: u32 = 3;
 const KEPT_FOR: Duration = Duration::from_secs(140);
 /// A statement counts as used for this long after a call.
 const USED_FOR: Duration = Duration::from_secs(65);
-const NOT_INSTALLED: &str = "needs the extension pg_stat_statements";
 const SHARED: &str =
     "several queues share one function; only pg_stat_statements.track = all tells them apart";
 
 /// Libraries also use SKIP LOCKED to prune and to schedule jobs. Usually only a claim has a column with such a name.
 const CLAIM_COLUMNS: [&str; 8] =
     ["attempt", "started_", "heartbeat", "locked_at", "locked_by", "locked_until", "lock_by", "read_ct"];
-
-/// The extension's own function, wherever it's installed.
-const FUNCTION: &str = "\
-select format('%s.pg_stat_statements', p.pronamespace::regnamespace)
-from pg_extension e
-join pg_proc p on p.proname = 'pg_stat_statements' and p.pronamespace = e.extnamespace
-join pg_language l on l.oid = p.prolang and l.lanname = 'c'
-where e.extname = 'pg_stat_statements' limit 1";
 
 /// The schemas in $1 with several tables whose names begin as in $2.
 const SCHEMAS_WITH_SEVERAL: &str = "\
@@ -118,10 +109,9 @@ impl Statements {
     async fn read(&mut self, session: &Session, searches: bool, queues: &[Queue]) -> Result<(), Error> {
         let mut before = std::mem::take(&mut self.by_id);
         if searches {
-            let (function, steps) =
-                tokio::join!(find_function(session), session.steps_to_statement_statistics());
-            self.missing_steps = steps?;
-            self.function = function?;
+            let statistics = StatementStatistics::find(session).await?;
+            self.missing_steps = statistics.steps();
+            self.function = statistics.usable_function(session).await?.to_owned();
             self.shared_schemas = find_shared_schemas(session, queues).await?;
         }
         let sql = fill!("statements.sql", text = raw_text("min(query)", 8000), function = self.function);
@@ -244,17 +234,6 @@ async fn find_shared_schemas(session: &Session, queues: &[Queue]) -> Result<BTre
     }
     let params: [Param<'_>; 2] = [(&schemas, Type::TEXT_ARRAY), (&prefixes, Type::TEXT_ARRAY)];
     session.query(SCHEMAS_WITH_SEVERAL, &params).await?.iter().map(|row| column(row, "name")).collect()
-}
-
-async fn find_function(session: &Session) -> Result<String, Error> {
-    let rows = session.query(FUNCTION, &[]).await?;
-    let name: String = rows.first().ok_or(Error::NotApplicable(NOT_INSTALLED.to_owned()))?.field(0)?;
-    // The owner of the schema could replace the function.
-    if !session.untrusted_owners(Used::Function(&format!("{name}(boolean)"))).await?.is_empty() {
-        let why = "another role could replace pg_stat_statements; connect as a role that can only monitor";
-        return Err(Error::NotApplicable(why.to_owned()));
-    }
-    Ok(name)
 }
 
 /// Guesses whether a statement with SKIP LOCKED is a claim.

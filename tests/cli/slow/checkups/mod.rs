@@ -6,5 +6,6 @@ mod doctor_decay;
 mod doctor_fixes;
 mod doctor_queues;
 mod drain_rights;
+mod hosted;
 mod old_roles;
 mod roles;
