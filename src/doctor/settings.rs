@@ -32,11 +32,13 @@ pub(super) async fn settings(session: &Session) -> Result<Vec<Check>, Error> {
 fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<Check> {
     let off = value == "off";
     let in_scope = |value: &str| vec![format!("alter {scope} set {name} = {value};")];
+    let with_alter_system =
+        [format!("alter system set {name} = on;"), "select pg_reload_conf();".to_owned()];
     let on_server = || match source {
         // the server's command line overrides all configuration files, so ALTER SYSTEM wouldn't help
         "command line" => Vec::new(),
         "database" | "user" | "database user" => in_scope("on"),
-        _ => vec![format!("alter system set {name} = on;"), "select pg_reload_conf();".to_owned()],
+        _ => with_alter_system.to_vec(),
     };
     let ms = value.parse::<f64>().ok().filter(|ms| *ms > 0.0);
     let (harm, sql) = match name {
@@ -47,7 +49,7 @@ fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<C
             ("sessions don't show what they do, so nobody can see what blocks the queue", on_server())
         }
         "fsync" | "full_page_writes" if off => {
-            ("if the machine crashes, jobs can be lost or corrupted", on_server())
+            ("jobs survive a crash only if the storage sees to that, as it does at some hosts", on_server())
         }
         // pgwake turns it off for its own sessions
         "idle_session_timeout" if ms.is_some() => {
@@ -73,7 +75,11 @@ fn judge_setting(name: &str, value: &str, source: &str, scope: &str) -> Option<C
     let value = ms.map_or_else(|| value.to_owned(), |ms| age(ms / 1e3));
     let check = Check::new("settings", standing, format!("{name} = {value}: {harm}"));
     let by_hand = "remove it from the command line that starts the server, then restart the server";
-    Some(if sql.is_empty() { check.advice(by_hand) } else { check.sql_all(sql) })
+    if sql.is_empty() {
+        return Some(check.advice(by_hand));
+    }
+    let check = if sql == with_alter_system { check.advice(ON_SERVER) } else { check };
+    Some(check.sql_all(sql))
 }
 
 /// A commit that waits for a missing standby holds the NOTIFY commit lock, and blocks all others that notify.
