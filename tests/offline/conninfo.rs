@@ -195,6 +195,18 @@ fn an_unknown_keyword_is_named_with_the_nearest_one() {
     assert!(!refused("entirely_else=h").contains("did you mean"));
 }
 
+#[test]
+fn an_unknown_parameter_is_named_if_it_is_plainly_no_part_of_a_password() {
+    for name in ["statement_timeout", "max_idle_connection_lifetime", "work_mem", "lockTimeout"] {
+        let e = refused(&format!("postgresql://me:pw@h/db?schema=public&{name}=5000"));
+        assert!(e.contains(&format!("parameter 2, {name},")), "{e}");
+    }
+    for part in ["hunter", "x7_timeout", "correct_horse"] {
+        let e = refused(&format!("postgresql://h/db?password=my&{part}=2"));
+        assert!(e.contains("parameter 2") && !e.contains(part), "{e}");
+    }
+}
+
 proptest! {
     #[test]
     fn a_percent_encoded_value_comes_back_as_it_was(value in "[^\u{0}:@]{1,12}") {

@@ -2,7 +2,8 @@
 
 use super::settings::{ConninfoError, Settings, Source, err};
 use crate::model::jobs::search_terms::unquoted;
-use crate::model::keyword;
+use crate::model::{KEYWORDS, keyword};
+use crate::text::did_you_mean;
 
 const SCHEMES: [&str; 7] = ["postgres", "postgresql", "postgis", "ecto", "pgsql", "pdo-pgsql", "pdo_pgsql"];
 
@@ -183,6 +184,9 @@ pub(super) fn set_parameter(
         )),
         None if is_without_effect(key) => Ok(()),
         None if name == "replicationmode" && squash(&value) == "off" => Ok(()),
+        None if is_plainly_a_setting(key) => {
+            err(format!("{place}, {key}, is unknown to pgwake; leave it out"))
+        }
         None => s.set(key, value, Source::Conninfo).map_err(|e| match e.0.contains("did you mean") {
             true => e,
             false => ConninfoError(format!(
@@ -190,6 +194,18 @@ pub(super) fn set_parameter(
             )),
         }),
     }
+}
+
+/// Whether an unknown name reads like that of a setting, and so is no part of a password. A slip in a keyword doesn't count.
+fn is_plainly_a_setting(key: &str) -> bool {
+    const ENDINGS: &str = "timeout lifetime interval delay size limit count mem cache mode level path zone \
+        name style isolation commit only type types conns connections statements retries";
+    let name = squash(key);
+    let has_ending = ENDINGS.split(' ').any(|ending| name.len() > ending.len() && name.ends_with(ending));
+    has_ending
+        && name.len() <= 63
+        && name.chars().all(|c| c.is_ascii_lowercase())
+        && did_you_mean(key, KEYWORDS.iter().map(|keyword| keyword.name)).is_empty()
 }
 
 pub(super) fn libpq_value(value: &str) -> String {
