@@ -6,48 +6,31 @@
 //! Events never contain payloads, and literals in the statements of other sessions are hidden.
 
 mod delta;
+mod events;
+mod line;
 mod older;
+mod tape;
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead, Read, Write};
+use std::io::{self, Read, Write};
 
-use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::model::{Message, Sample, Stamped};
 use crate::text::decoded;
+pub(crate) use events::Events;
+use line::{SampleContent, SampleLine};
+use tape::{Tape, next_line};
 
 /// Version of the format. Newer ones are refused.
 const VERSION: u32 = 1;
-
-/// Longest line that is read, in bytes. No sample is that long.
-const MAX_LINE: u64 = 64 << 20;
 
 #[derive(Serialize, Deserialize)]
 struct Header {
     pgwake_recording: u32,
     #[serde(default)]
     about: Value,
-}
-
-#[derive(Serialize, Deserialize)]
-struct SampleLine {
-    mono_ms: u64,
-    wall: DateTime<Utc>,
-    queue: String,
-    taken_at: DateTime<Utc>,
-    #[serde(flatten)]
-    content: SampleContent,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum SampleContent {
-    /// The whole sample, with its timestamp replaced by `@`.
-    Sample(Value),
-    /// The difference from the previous sample of the queue.
-    Changed(Value),
 }
 
 pub struct Writer<W: Write> {
@@ -93,7 +76,8 @@ impl<W: Write> Writer<W> {
     }
 }
 
-#[derive(Debug, Default)]
+#[cfg(feature = "internals")]
+#[derive(Debug)]
 pub struct Recording {
     /// Setup of the session, as given to [`Writer::new`].
     pub about: Value,
@@ -114,80 +98,29 @@ pub enum RecordError {
     TooNew(u32),
 }
 
-/// Reads a recording up to its end or the first damaged line. An older one comes in today's form.
+/// Reads a whole recording, up to its end or the first damaged line.
+#[cfg(feature = "internals")]
 pub fn read(input: impl Read) -> Result<Recording, RecordError> {
+    let (about, mut events) = open(input)?;
+    let all = Vec::from_iter(&mut events);
+    Ok(Recording { about, events: all, broken: events.damage() })
+}
+
+/// Reads the header. Returns the setup of the session, as given to [`Writer::new`], and the events, which are read on demand.
+pub(crate) fn open<'a>(input: impl Read + 'a) -> Result<(Value, Events<'a>), RecordError> {
     let mut input = decoded(input);
     let header = next_line(&mut input)?.unwrap_or_default();
     let header: Header = serde_json::from_slice(&header).map_err(|_| RecordError::NotARecording)?;
     if header.pgwake_recording > VERSION {
         return Err(RecordError::TooNew(header.pgwake_recording));
     }
-    let mut out = Recording { about: header.about, ..Recording::default() };
-    let mut samples = BTreeMap::new();
-    for number in 2.. {
-        let Some(line) = next_line(&mut input)? else { break };
-        if line.trim_ascii().is_empty() {
-            continue;
-        }
-        match parse_event(&line, &mut samples) {
-            Ok(event) => out.events.extend(event),
-            Err(e) => {
-                out.broken = Some(format!("line {number}: {e}"));
-                break;
-            }
-        }
-    }
-    older::complete_samples(&mut out.events);
-    Ok(out)
-}
-
-/// Reads a line, but no more than [`MAX_LINE`] bytes of it.
-fn next_line(input: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
-    let mut line = Vec::new();
-    if input.by_ref().take(MAX_LINE).read_until(b'\n', &mut line)? == 0 {
-        return Ok(None);
-    }
-    if line.last() == Some(&b'\n') {
-        line.pop();
-    }
-    Ok(Some(line))
-}
-
-/// `samples` holds the last sample of each queue.
-fn parse_event(line: &[u8], samples: &mut BTreeMap<String, Value>) -> Result<Option<Stamped>, String> {
-    let mut line: Value = serde_json::from_str(&String::from_utf8_lossy(line)).map_err(|e| explain(&e))?;
-    if line.get("event").is_some() {
-        return older::read_event(line).map_err(|e| explain(&e));
-    }
-    older::rename_in_sample_line(&mut line);
-    let line: SampleLine = serde_json::from_value(line).map_err(|e| explain(&e))?;
-    let SampleLine { mono_ms, wall, queue, taken_at, content } = line;
-    let folded = match content {
-        SampleContent::Sample(whole) => whole,
-        SampleContent::Changed(change) => {
-            let mut sample = samples.remove(&queue).ok_or("the sample before this change is missing")?;
-            delta::patch(&mut sample, change).ok_or("this change doesn't fit the sample before it")?;
-            sample
-        }
-    };
-    let mut value = folded.clone();
-    samples.insert(queue, folded);
-    let time = serde_json::to_value(taken_at).map_err(|e| explain(&e))?;
-    delta::unfold_time(&mut value, time.as_str().unwrap_or_default());
-    let sample = older::read_sample(value).map_err(|e| explain(&e))?;
-    Ok(Some(Stamped { mono_ms, wall, event: Message::Sample(Box::new(sample)) }))
-}
-
-fn explain(e: &serde_json::Error) -> String {
-    match e {
-        e if e.is_eof() => "the line is cut off".to_owned(),
-        e if e.is_syntax() => format!("this isn't JSON: {e}"),
-        _ => "this isn't an event".to_owned(),
-    }
+    Ok((header.about, Events::new(Tape::new(input))))
 }
 
 #[cfg(test)]
 mod tests {
+    use chrono::DateTime;
+
     use super::*;
     use crate::model::Note;
 
@@ -208,6 +141,24 @@ mod tests {
             broken(&format!("{text}{orphan}\n")),
             "line 5: the sample before this change is missing"
         );
+    }
+
+    #[test]
+    fn events_are_read_only_as_far_as_they_are_needed_and_a_copy_goes_on_by_itself() {
+        let mut bytes = Vec::new();
+        let mut writer = Writer::new(&mut bytes, &()).unwrap();
+        for mono_ms in 0..2_000 {
+            let event = Message::Note(Note { warn: false, text: "x".repeat(1_000) });
+            writer.write(&Stamped { mono_ms, wall: DateTime::UNIX_EPOCH, event }).unwrap();
+        }
+        let mut unread = bytes.as_slice();
+        assert_eq!(open(&mut unread).unwrap().1.next().unwrap().mono_ms, 0);
+        assert!(unread.len() > bytes.len() / 2);
+        let (_, mut events) = open(bytes.as_slice()).unwrap();
+        events.nth(499);
+        assert!(events.clone().map(|event| event.mono_ms).eq(500..2_000));
+        assert_eq!(events.find_end().as_millis(), 1_999);
+        assert!(events.map(|event| event.mono_ms).eq(500..2_000));
     }
 
     #[test]

@@ -76,6 +76,11 @@ fn draw_pictures() -> Vec<(String, String)> {
     out
 }
 
+fn draw(picture: &Picture, recording: &[u8]) -> String {
+    let read = recording::read(recording).unwrap();
+    picture.draw(read.about, read.events.into_iter()).unwrap()
+}
+
 fn still(entry: &Entry, theme: &str, recording: &[u8]) -> String {
     let picture = Picture {
         keys: entry.keys.clone(),
@@ -83,7 +88,7 @@ fn still(entry: &Entry, theme: &str, recording: &[u8]) -> String {
         theme: pgwake::tui::Theme::load(theme).unwrap(),
         at: entry.at.as_deref().map(|at| parse_time(at).unwrap()),
     };
-    picture.draw(recording::read(recording).unwrap()).unwrap()
+    draw(&picture, recording)
 }
 
 /// Draws an SVG that shows the frames in a loop. Viewers who prefer reduced motion see only the first frame.
@@ -98,7 +103,7 @@ fn moving(entry: &Entry, recording: &[u8]) -> String {
             theme: pgwake::tui::Theme::load("dark").unwrap(),
             at: Some(parse_time(&frame.at).unwrap()),
         };
-        let svg = picture.draw(recording::read(recording).unwrap()).unwrap();
+        let svg = draw(&picture, recording);
         let at = svg.find("<g transform").unwrap();
         let to = from + frame.seconds;
         let share = |seconds: f64| (seconds / total * 1e4).round() / 100.0;

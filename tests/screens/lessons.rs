@@ -32,7 +32,7 @@ impl Played {
         setup.faults = Fault::ALL.to_vec();
         let mut playback = Playback::new(setup, events);
         let mut app = playback.app();
-        playback.go(&mut app, playback.end());
+        playback.go(&mut app, std::time::Duration::MAX);
         Self { app, now: playback.now() }
     }
 

@@ -2,11 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use serde_json::Value;
+
 use super::screenshot;
 use crate::cli::Failure;
 use crate::config::keys::Key;
-use crate::model::{Intent, Message, Note, Now, Play};
-use crate::recording::Recording;
+use crate::model::{Intent, Now, Play};
+use crate::recording::Events;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{App, Msg, Playing, Setup, WorkerSetup, update};
 
@@ -24,7 +26,8 @@ pub(in crate::cli) struct Step {
 }
 
 pub(in crate::cli) struct Player {
-    pub(in crate::cli) playback: Playback,
+    pub(in crate::cli) playback: Playback<Events<'static>>,
+    end: Duration,
     /// The instant from which real time is measured.
     pub(in crate::cli) start: Instant,
     /// Real time and recorded time of the last jump or change of speed.
@@ -38,17 +41,13 @@ pub(in crate::cli) struct Player {
 
 impl Player {
     pub(in crate::cli) fn new(
-        mut recording: Recording,
+        about: Value,
+        events: Events<'static>,
         steps: &'static [Step],
         start: Instant,
     ) -> Result<Self, Failure> {
-        let last = recording.events.last().map(|e| (e.mono_ms, e.wall));
-        if let (Some(broken), Some((mono_ms, wall))) = (recording.broken.take(), last) {
-            let text = format!("the recording ends here, because the file is damaged: {broken}");
-            let event = Message::Note(Note { warn: true, text });
-            recording.events.push(crate::model::Stamped { mono_ms, wall, event });
-        }
-        let playback = screenshot::playback(recording, |setup| Setup {
+        let end = events.find_end();
+        let playback = screenshot::playback(about, events.ending_with_note(), |setup| Setup {
             // The tour isn't read-only, because it shows the popup for terminating a session.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),
             faults: Vec::new(),
@@ -58,7 +57,8 @@ impl Player {
             ..setup
         })?;
         let since = (start.elapsed(), playback.begin());
-        Ok(Self { playback, start, since, speed: REAL_TIME, paused: false, steps, step: None })
+        let end = end.max(playback.begin());
+        Ok(Self { playback, end, start, since, speed: REAL_TIME, paused: false, steps, step: None })
     }
 
     fn position(&self) -> Duration {
@@ -69,11 +69,11 @@ impl Player {
         let played = self.start.elapsed().saturating_sub(real).mul_f64(SPEEDS[self.speed]);
         // Whole milliseconds, as in the recording.
         let at = u64::try_from((recorded + played).as_millis()).unwrap_or(u64::MAX);
-        Duration::from_millis(at).min(self.playback.end())
+        Duration::from_millis(at).min(self.end)
     }
 
     pub(in crate::cli) fn jump(&mut self, to: Duration) {
-        let to = to.clamp(self.playback.begin(), self.playback.end());
+        let to = to.clamp(self.playback.begin(), self.end);
         self.since = (self.start.elapsed(), to);
     }
 
@@ -89,10 +89,15 @@ impl Player {
             self.playback.go(app, at);
         }
         let now = self.playback.now();
+        if self.playback.next().is_none() {
+            // A line may turn out to be damaged only when it's decoded.
+            (self.end, at) = (now.mono, now.mono);
+            self.since.1 = self.since.1.min(self.end);
+        }
         let begin = self.playback.begin();
         let playing = Playing {
             at: self.played_by(at.saturating_sub(begin)),
-            length: self.played_by(self.playback.end() - begin),
+            length: self.played_by(self.end - begin),
             speed: SPEEDS[self.speed],
             paused: self.paused,
             caption: step.map(|n| self.steps[n].text),
@@ -147,7 +152,7 @@ impl Player {
         };
         let at = self.position();
         match play {
-            Play::PauseOrGoOn if at >= self.playback.end() => {
+            Play::PauseOrGoOn if at >= self.end => {
                 self.paused = false;
                 self.jump(self.playback.begin());
             }
@@ -168,7 +173,7 @@ impl Player {
             Play::Next => self.pause_at(self.playback.sample_after(at)),
             Play::Before => self.pause_at(self.playback.sample_before(at)),
             Play::Begin => self.jump(self.playback.begin()),
-            Play::End => self.jump(self.playback.end()),
+            Play::End => self.jump(self.end),
         }
         Ok(())
     }
@@ -188,7 +193,8 @@ const NO_SERVER: &str = "this is a recording";
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Sample, Stamped};
+    use crate::model::{Message, Sample, Stamped};
+    use crate::recording::{self, Writer};
 
     fn player(events: u64) -> (Player, App) {
         let wall = chrono::DateTime::UNIX_EPOCH;
@@ -198,8 +204,11 @@ mod tests {
             wall: wall + chrono::TimeDelta::seconds(i as i64),
             event: Message::Sample(Box::new(Sample::empty("jobs", wall))),
         });
-        let recording = Recording { events: events.collect(), ..Recording::default() };
-        let mut player = Player::new(recording, &[], Instant::now()).unwrap();
+        let mut file = Vec::new();
+        let mut writer = Writer::new(&mut file, &()).unwrap();
+        events.for_each(|event| writer.write(&event).unwrap());
+        let (about, events) = recording::open(std::io::Cursor::new(file)).unwrap();
+        let mut player = Player::new(about, events, &[], Instant::now()).unwrap();
         player.paused = true;
         let mut app = player.playback.app();
         player.sync(&mut app);

@@ -10,7 +10,7 @@ use super::player::Player;
 use super::screenshot;
 use super::source::Source;
 use crate::cli::options::settings;
-use crate::cli::{Failure, Outcome, block_on, print_err};
+use crate::cli::{Failure, Outcome, block_on};
 use crate::text::parse_time;
 
 #[derive(Debug, Args)]
@@ -26,16 +26,13 @@ pub struct ReplayArgs {
 }
 
 pub(in crate::cli) fn run(connect: &crate::cli::Connect, args: &ReplayArgs) -> Outcome {
-    let recording = screenshot::open_recording(&args.recording)?;
-    let broken = recording.broken.clone();
-    let mut player = Player::new(recording, &[], Instant::now())?;
+    let (about, events) = screenshot::open_recording(&args.recording)?;
+    let mut player = Player::new(about, events.clone(), &[], Instant::now())?;
     if let Some(at) = args.at {
         player.jump(player.playback.begin() + at);
     }
     let outcome = play(connect, player, &args.appearance);
-    if let Some(broken) = broken {
-        print_err(format_args!("pgwake: {} is damaged: {broken}", args.recording.display()));
-    }
+    screenshot::report_damage(&args.recording, &events);
     outcome
 }
 

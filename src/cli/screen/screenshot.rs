@@ -1,17 +1,19 @@
 //! `pgwake screenshot`: draws SVG pictures from recordings.
 
+use std::cell::LazyCell;
 use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use serde_json::Value;
 
 use crate::cli::{Failure, Outcome, print, print_err};
 use crate::config::create_file;
 use crate::config::keys::Key;
-use crate::model::{Intent, JobList, Message};
-use crate::recording::{self, Recording};
+use crate::model::{Intent, JobList, Message, Stamped};
+use crate::recording::{self, Events};
 use crate::text::parse_time;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{Msg, Setup, update};
@@ -56,17 +58,16 @@ pub fn parse_size(text: &str) -> Result<(u16, u16), String> {
 /// `errors` are those of the files of the user's own themes.
 pub(in crate::cli) fn run(args: &ScreenshotArgs, (themes, errors): (Themes, Vec<String>)) -> Outcome {
     let theme = themes.get(&args.theme).map_err(|e| Failure::usage(e.because_of(&errors)))?;
-    let recording = open_recording(&args.recording)?;
-    if let Some(broken) = &recording.broken {
-        print_err(format_args!("pgwake: {} is damaged: {broken}", args.recording.display()));
-    }
+    let (about, events) = open_recording(&args.recording)?;
     let picture = Picture {
         keys: format!("{}{}", args.screen, args.keys.replace("\\n", "\n")),
         size: args.size,
         theme,
         at: args.at,
     };
-    let svg = picture.draw(recording)?;
+    let svg = picture.draw(about, events.clone());
+    report_damage(&args.recording, &events);
+    let svg = svg?;
     match &args.output {
         Some(path) => write(path, &svg),
         None => print(&svg),
@@ -83,13 +84,17 @@ pub struct Picture {
 }
 
 impl Picture {
-    pub fn draw(&self, recording: Recording) -> Result<String, Failure> {
+    pub fn draw(
+        &self,
+        about: Value,
+        events: impl Iterator<Item = Stamped> + Clone,
+    ) -> Result<String, Failure> {
         let theme = &self.theme;
-        let lists = job_lists(&recording);
-        let mut playback = playback(recording, |setup| setup)?;
+        let mut playback = playback(about, events.clone(), |setup| setup)?;
         let mut app = playback.app();
-        let at = self.at.map_or(playback.end(), |at| playback.begin() + at);
+        let at = self.at.map_or(Duration::MAX, |at| playback.begin() + at);
         playback.go(&mut app, at);
+        let lists = LazyCell::new(|| job_lists(events));
         let now = playback.now();
         update(&mut app, Msg::Resize(self.size.0, self.size.1), now);
         // With many queues, a dashboard opens with their list, which would take the screen's number as text.
@@ -112,32 +117,39 @@ impl Picture {
     }
 }
 
-fn job_lists(recording: &Recording) -> Vec<JobList> {
+fn job_lists(events: impl Iterator<Item = Stamped>) -> Vec<JobList> {
     let mut lists = Vec::new();
-    for stamped in &recording.events {
-        if let Message::Jobs(list) = &stamped.event {
-            lists.push(list.as_ref().clone());
+    for stamped in events {
+        if let Message::Jobs(list) = stamped.event {
+            lists.push(*list);
         }
     }
     lists
 }
 
-/// Prepares a recording to be played, with its setup changed by `change`.
-pub(in crate::cli) fn playback(
-    recording: Recording,
+/// Prepares a recording to be played, with the setup in `about` changed by `change`.
+pub(in crate::cli) fn playback<E: Iterator<Item = Stamped> + Clone>(
+    about: Value,
+    events: E,
     change: impl FnOnce(Setup) -> Setup,
-) -> Result<Playback, Failure> {
-    if recording.events.is_empty() {
+) -> Result<Playback<E>, Failure> {
+    let playback = Playback::new(change(serde_json::from_value(about).unwrap_or_default()), events);
+    if playback.next().is_none() {
         return Err(Failure::failed("the recording contains no events"));
     }
-    let setup: Setup = serde_json::from_value(recording.about).unwrap_or_default();
-    Ok(Playback::new(change(setup), recording.events))
+    Ok(playback)
 }
 
-pub(in crate::cli) fn open_recording(path: &Path) -> Result<Recording, Failure> {
+pub(in crate::cli) fn open_recording(path: &Path) -> Result<(Value, Events<'static>), Failure> {
     let failed = |e: recording::RecordError| Failure::failed(format!("{}: {e}", path.display()));
     let file = File::open(path).map_err(|e| failed(e.into()))?;
-    recording::read(file).map_err(failed)
+    recording::open(file).map_err(failed)
+}
+
+pub(in crate::cli) fn report_damage(path: &Path, events: &Events<'_>) {
+    if let Some(damage) = events.damage() {
+        print_err(format_args!("pgwake: {} is damaged: {damage}", path.display()));
+    }
 }
 
 fn write(path: &Path, svg: &str) -> Outcome {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::event_loop::Appearance;
 use super::player::{Player, Step};
 use super::replay;
-use crate::cli::{Connect, Outcome};
+use crate::cli::{Connect, Failure, Outcome};
 use crate::recording;
 
 const RECORDING: &[u8] = include_bytes!("tour.jsonl");
@@ -26,8 +26,12 @@ const STEPS: &[Step] = &[
 ];
 
 pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {
-    let recording = recording::read(RECORDING)?;
-    replay::play(connect, Player::new(recording, STEPS, Instant::now())?, appearance)
+    replay::play(connect, player()?, appearance)
+}
+
+fn player() -> Result<Player, Failure> {
+    let (about, events) = recording::open(RECORDING)?;
+    Player::new(about, events, STEPS, Instant::now())
 }
 
 #[cfg(test)]
@@ -40,7 +44,7 @@ mod tests {
     use crate::tui::{Theme, screenshot};
 
     fn state_at(second: u64) -> (App, Now) {
-        let mut player = Player::new(recording::read(RECORDING).unwrap(), STEPS, Instant::now()).unwrap();
+        let mut player = player().unwrap();
         let mut app = player.playback.app();
         player.control(&Intent::Play(Play::PauseOrGoOn)).unwrap();
         player.jump(player.playback.begin() + Duration::from_secs(second));
@@ -90,8 +94,7 @@ mod tests {
     #[test]
     fn the_tour_begins_and_ends_without_a_warning_on_the_screen() {
         for step in [&STEPS[0], &STEPS[STEPS.len() - 1]] {
-            let mut player =
-                Player::new(recording::read(RECORDING).unwrap(), STEPS, Instant::now()).unwrap();
+            let mut player = player().unwrap();
             let mut app = player.playback.app();
             player.control(&crate::model::Intent::Play(crate::model::Play::PauseOrGoOn)).unwrap();
             for second in step.from.as_secs()..step.until.as_secs() {

@@ -1,10 +1,6 @@
 //! The jobs by type and by cause. Older recordings have them in a backlog every few seconds, and not in each sample.
 
-use std::collections::HashMap;
-
-use crate::model::{
-    Backlog, Causes, FailureTimes, JobGroups, JobState, Message, Reading, Sample, Stamped, TimeSpan,
-};
+use crate::model::{Backlog, Causes, FailureTimes, JobGroups, JobState, Reading, Sample, TimeSpan};
 
 /// Such a backlog shows a give-up only by its cause.
 pub(super) fn upgrade_backlog(backlog: &mut Backlog) {
@@ -18,29 +14,10 @@ pub(super) fn upgrade_backlog(backlog: &mut Backlog) {
     add_times(&mut backlog.causes);
 }
 
-/// Gives each sample the groups of the newest backlog before the next sample, unless the recording has them in its samples.
-pub(super) fn copy_into_samples(events: &mut [Stamped]) {
-    if events.iter().any(|it| matches!(&it.event, Message::Sample(sample) if !sample.groups.is_unread())) {
-        return;
-    }
-    let mut newest: HashMap<String, JobGroups> = HashMap::new();
-    let mut last_samples: HashMap<String, &mut Sample> = HashMap::new();
-    for stamped in events {
-        let sample = match &mut stamped.event {
-            Message::Sample(sample) => sample.as_mut(),
-            Message::Backlog(backlog) => {
-                newest.insert(backlog.queue.clone(), groups_of(backlog));
-                let Some(sample) = last_samples.remove(&backlog.queue) else { continue };
-                sample
-            }
-            _ => continue,
-        };
-        if let Some(groups) = newest.get(&sample.queue) {
-            sample.groups = groups.clone();
-            add_retrying(sample);
-        }
-        last_samples.insert(sample.queue.clone(), sample);
-    }
+/// Gives a sample the groups of a backlog.
+pub(super) fn copy_into(sample: &mut Sample, groups: &JobGroups) {
+    sample.groups = groups.clone();
+    add_retrying(sample);
 }
 
 /// Adds the counts that a sample has only in its groups.
@@ -62,7 +39,7 @@ pub(super) fn upgrade_sample(sample: &mut Sample) {
     }
 }
 
-fn groups_of(backlog: &Backlog) -> JobGroups {
+pub(super) fn groups_of(backlog: &Backlog) -> JobGroups {
     let mut groups = JobGroups { causes: backlog.causes.clone(), ..JobGroups::default() };
     for state in JobState::ALL {
         if !backlog.jobs_in(state).is_unread() {

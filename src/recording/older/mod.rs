@@ -1,22 +1,23 @@
 //! Brings an older recording into today's form while it's read. No other module knows an earlier form.
 //!
-//! `keys` changes the JSON of a line, before it's parsed. `figures` and `groups` work out what a sample lacks. A value that
+//! `keys` changes the JSON of a line, before it's parsed. `figures` and `groups` work out what a sample lacks, and
+//! `completion` gives them the events around it. A value that
 //! can't be worked out is unknown, by the default of its field.
 
+mod completion;
 mod figures;
 mod groups;
 mod keys;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
-
 use serde_json::Value;
 
 use crate::model::{
-    ActionEvent, Fault, Guide, Injection, InjectionStage, JobList, Link, Message, Pace, Sample, Server,
-    Stamped, UnreadQueue,
+    ActionEvent, Fault, Guide, Injection, InjectionStage, JobList, Link, Message, Sample, Server, Stamped,
+    UnreadQueue,
 };
+pub(super) use completion::Completion;
 use figures::Spells;
 pub(super) use keys::rename_in_sample_line;
 
@@ -48,20 +49,6 @@ pub(super) fn read_sample(mut value: Value) -> serde_json::Result<Sample> {
     let mut sample = serde_json::from_value(value)?;
     figures::upgrade(&mut sample, spells.unwrap_or_default());
     Ok(sample)
-}
-
-/// Adds to the samples what follows from the events around them.
-pub(super) fn complete_samples(events: &mut [Stamped]) {
-    groups::copy_into_samples(events);
-    let mut paces: HashMap<String, Pace> = HashMap::new();
-    for stamped in events {
-        let Message::Sample(sample) = &mut stamped.event else { continue };
-        groups::upgrade_sample(sample);
-        if sample.activity.pace.is_none() {
-            let pace = paces.entry(sample.queue.clone()).or_default();
-            figures::add_pace(sample, pace);
-        }
-    }
 }
 
 /// Such a recording has only the names of the queues that lack a grant.
