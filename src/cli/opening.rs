@@ -2,12 +2,12 @@
 
 use tokio::join;
 
-use super::{Failure, print_warnings};
+use super::{Connect, Failure, first_contact, print_warnings};
 use crate::operations::LocalAudit;
 use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Found, Queue, QueueError};
-use crate::sampler::{self, Sampler};
+use crate::sampler::{self, Sampler, SlowSampler};
 
 pub(super) async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Failure> {
     let sampler = open_sampler(&setup).await?;
@@ -24,6 +24,25 @@ pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Fail
         }
         Err(error) => error,
     };
+    Err(explain(error, setup).await)
+}
+
+/// Connects for a command that reads jobs, and watches nothing. Falls back on guessed tables, which it adds to `setup`.
+pub(super) async fn connect_reader(
+    connect: &Connect,
+    setup: &mut sampler::Setup,
+) -> Result<Box<SlowSampler>, Failure> {
+    let mut reader = Box::new(SlowSampler::new(setup.clone()));
+    if let Err(error) = Box::pin(reader.connect()).await {
+        let failure = explain(error, setup).await;
+        Box::pin(first_contact::add_guesses(connect, setup, failure)).await?;
+        *reader = SlowSampler::new(setup.clone());
+        Box::pin(reader.connect()).await?;
+    }
+    Ok(reader)
+}
+
+async fn explain(error: QueueError, setup: &sampler::Setup) -> Failure {
     let mut notes = Vec::new();
     if matches!(error, QueueError::Problem { .. } | QueueError::Resembles { .. })
         && let Ok(session) = Session::connect(&setup.conninfo, Purpose::Stats).await
@@ -31,7 +50,7 @@ pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Fail
         notes = queue::release_warnings(&session, &setup.profiles).await;
     }
     let failure = Failure::of_watching(error, setup);
-    Err(if notes.is_empty() { failure } else { Failure { notes, ..failure } })
+    if notes.is_empty() { failure } else { Failure { notes, ..failure } }
 }
 
 /// Opens the queues of these profiles, and warns of those that it can't open. Fails if there are none.

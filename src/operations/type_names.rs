@@ -1,5 +1,7 @@
 //! The screen may show a type without its module and its named queue. Which types does such a short name stand for?
 
+use futures_util::future::join_all;
+
 use crate::model::{JobState, TypeCount};
 use crate::postgres::Session;
 use crate::queue::Queue;
@@ -23,22 +25,29 @@ pub(crate) async fn types_shortened_to(
         if !matches!(queue.find_id(session, wanted).await, Ok(None)) {
             return Vec::new();
         }
-        for state in JobState::ALL {
-            let types = queue.by_type(session, state, MOST_READ).await.map(|it| it.types);
-            for of in types.unwrap_or_default() {
-                if of.job_type == wanted || of.named_queue.as_deref() == Some(wanted) {
-                    return Vec::new();
-                }
-                if is_short_for(wanted, &of.job_type)
-                    && found.iter().all(|known| known.job_type != of.job_type)
-                {
-                    found.push(of);
-                }
+        for of in read_types(session, queue).await {
+            if of.job_type == wanted || of.named_queue.as_deref() == Some(wanted) {
+                return Vec::new();
             }
+            found.push(of);
         }
     }
-    found.sort_by(|a, b| a.job_type.cmp(&b.job_type));
-    found
+    with_short_name(wanted, found)
+}
+
+/// The types among the first jobs of each state that can be read. A type comes once for each of its states.
+pub(crate) async fn read_types(session: &Session, queue: &Queue) -> Vec<TypeCount> {
+    let by_state =
+        join_all(JobState::ALL.map(|state| Box::pin(queue.by_type(session, state, MOST_READ)))).await;
+    by_state.into_iter().flatten().flat_map(|found| found.types).collect()
+}
+
+/// Each of these types once, if `short` is its short name.
+pub(crate) fn with_short_name(short: &str, mut types: Vec<TypeCount>) -> Vec<TypeCount> {
+    types.retain(|of| is_short_for(short, &of.job_type));
+    types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
+    types.dedup_by(|a, b| a.job_type == b.job_type);
+    types
 }
 
 /// `give the type's full name: shop.tasks.send or shop.mail.send`.

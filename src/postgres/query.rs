@@ -95,7 +95,7 @@ impl Session {
         if let Some(check) = self.known_plan(&check) {
             return self.run_in_transaction(&guard.locks, Some(&check), sql, plan, params).await;
         }
-        // The guard goes as text now, and is prepared for the next time.
+        // The guard goes as text now, and is prepared for later.
         let as_text = guard.to_sql();
         join!(biased; self.run_in_transaction(&as_text, None, sql, plan, params), self.plan(&check, &[])).0
     }
@@ -135,22 +135,28 @@ impl Session {
     }
 
     fn known_plan(&self, sql: &str) -> Option<Statement> {
-        self.plans.as_ref()?.lock().get(sql).cloned()
+        self.plans.as_ref()?.lock().get(sql)?.clone()
     }
 
+    /// Preparing takes a round trip, so a statement is prepared only when it comes for the second time.
     async fn plan(
         &self,
         sql: &str,
         params: &[Param<'_>],
     ) -> Result<Option<Statement>, tokio_postgres::Error> {
         let Some(plans) = &self.plans else { return Ok(None) };
-        let known = self.known_plan(sql);
-        if known.is_some() {
-            return Ok(known);
+        let known = plans.lock().get(sql).cloned();
+        match known {
+            Some(Some(plan)) => return Ok(Some(plan)),
+            Some(None) => {}
+            None => {
+                plans.lock().insert(sql.to_owned(), None);
+                return Ok(None);
+            }
         }
         let types: Vec<Type> = params.iter().map(|(_, of)| of.clone()).collect();
         let plan = self.client.prepare_typed(sql, &types).await?;
-        plans.lock().insert(sql.to_owned(), plan.clone());
+        plans.lock().insert(sql.to_owned(), Some(plan.clone()));
         Ok(Some(plan))
     }
 

@@ -61,8 +61,8 @@ pub struct Session {
     pub(super) connection: Arc<Connection>,
     lock_timeouts: AtomicU32,
     pub(super) stopwatch: Box<Stopwatch>,
-    /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
-    pub(super) plans: Option<Mutex<BTreeMap<String, Statement>>>,
+    /// Prepared statements, keyed by SQL text, and those that have run once. `None` until [`Session::plan_once`] enables the cache.
+    pub(super) plans: Option<Mutex<BTreeMap<String, Option<Statement>>>>,
     pub(super) doubts: Box<Doubts>,
     pub(super) index_paths: Box<IndexPaths>,
     /// Stands before its statements. Empty except for a worker.

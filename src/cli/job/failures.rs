@@ -6,12 +6,13 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::options::hints::same_queue;
-use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
+use crate::cli::{
+    Connect, Failure, Options, Outcome, connect_reader, first_contact, print, print_warnings,
+};
 use crate::diagnosis::views::why_job_waits::describe_cause;
 use crate::model::{Backlog, Cause, Causes, JobAction, JobMatch, Moment, Quality, Reading, Trouble};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, SearchLimits};
-use crate::sampler::SlowSampler;
 use crate::search::{TimeRange, parse_moment};
 use crate::text::{clean, count, counted, shell_command};
 
@@ -38,16 +39,8 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
     setup.sampling.be_patient();
     setup.is_for_list = true;
     let settings = setup.conninfo.settings().to_vec();
-    let mut sampler = Box::new(SlowSampler::new(setup.clone()));
-    let mut backlogs = match sampler.pass().await {
-        Ok(backlogs) => backlogs,
-        Err(error) => {
-            let failure = Failure::of_watching(error, &setup);
-            first_contact::add_guesses(connect, &mut setup, failure).await?;
-            *sampler = SlowSampler::new(setup.clone());
-            Box::pin(sampler.pass()).await?
-        }
-    };
+    let mut sampler = connect_reader(connect, &mut setup).await?;
+    let mut backlogs = Box::pin(sampler.pass()).await?;
     print_warnings(&sampler.left_out());
     let mut only = JobMatch {
         ended_since: args.ended_since,

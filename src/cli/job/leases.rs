@@ -33,6 +33,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome 
             Box::pin(connect_sampler(setup)).await?
         }
     };
+    sampler.read_only_leases();
     let mut samples = sampler.sample().await?;
     let has_expired = |sample: &&Sample| sample.counts.expired.current().is_some_and(|leases| *leases > 0);
     let late: Vec<String> = samples.iter().filter(has_expired).map(|sample| sample.queue.clone()).collect();

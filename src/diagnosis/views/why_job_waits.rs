@@ -17,7 +17,8 @@ use crate::diagnosis::state::limits::held_s;
 use crate::diagnosis::state::workers::presence::why_probably_no_worker;
 use crate::diagnosis::state::workers::records::about_mover;
 use crate::model::{
-    Cause, Death, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
+    Cause, Death, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, Ways,
+    WorkerRow,
 };
 use crate::text::{age, ago, count, counted, shell_command};
 
@@ -61,6 +62,10 @@ impl Why {
         Self { action: Some(action), ..self }
     }
 
+    fn if_offered(self, ways: &Ways) -> Self {
+        Self { action: self.action.filter(|action| !ways.refused.contains(action)), ..self }
+    }
+
     fn is_symptom(&self) -> bool {
         find(self.cause).is_some_and(|(_, finding)| finding.stops_claims == StopsClaims::Symptom)
     }
@@ -79,8 +84,23 @@ impl Why {
 
 /// Explains why a job doesn't run, or says that it does.
 pub(crate) fn explain(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
-    let why = find_reason(job, facts, verdicts);
-    Why { action: why.action.filter(|action| !facts.sample.ways.refused.contains(action)), ..why }
+    find_reason(job, facts, verdicts).if_offered(&facts.sample.ways)
+}
+
+/// Explains a job that has ended, from its row alone. `None` for any other job.
+pub(crate) fn explain_finished(job: &JobFacts, ways: &Ways) -> Option<Why> {
+    let why = match job.row.state? {
+        JobState::Done => because("done", "it's done"),
+        JobState::Failed => {
+            let error = job.last_error().unwrap_or("no error was recorded");
+            because("failed", format!("it has failed: {error}")).helps(JobAction::Retry)
+        }
+        JobState::Cancelled => {
+            because("cancelled", "it was cancelled, and runs only if somebody retries it")
+        }
+        _ => return None,
+    };
+    Some(why.if_offered(ways))
 }
 
 fn find_reason(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
@@ -122,15 +142,10 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
         return because("no-attempt-left", format!("it has no attempt left, so no worker takes it{error}"))
             .helps(JobAction::Retry);
     }
+    if let Some(why) = explain_finished(job, &facts.sample.ways) {
+        return why;
+    }
     match job.row.state {
-        Some(JobState::Done) => because("done", "it's done"),
-        Some(JobState::Failed) => {
-            let error = job.last_error().unwrap_or("no error was recorded");
-            because("failed", format!("it has failed: {error}")).helps(JobAction::Retry)
-        }
-        Some(JobState::Cancelled) => {
-            because("cancelled", "it was cancelled, and runs only if somebody retries it")
-        }
         Some(JobState::Blocked) => explain_hindrance(job, facts).unwrap_or_else(|| {
             let what = job.waits_for.as_deref().unwrap_or("something else");
             because("blocked", format!("it waits for {what}, not for a time"))
@@ -138,7 +153,7 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
         Some(JobState::Running) => explain_running(job, facts),
         Some(JobState::Scheduled) => explain_scheduled(job, facts),
         Some(JobState::Ready) => explain_ready(job, facts, verdicts),
-        None => because(
+        _ => because(
             unknown_state::FINDING.name,
             format!("its status {:?} isn't in the profile, so no worker claims it", job.status),
         ),

@@ -169,6 +169,12 @@ impl Sampler {
         self.reads_errors = false;
     }
 
+    /// From now on, samples have no causes of failures, and nothing about the last minutes.
+    pub(crate) fn read_only_leases(&mut self) {
+        self.skip_errors();
+        self.passes.is_for_leases = true;
+    }
+
     /// From now on, passes go on through the finished jobs until they have read them all.
     pub(crate) fn read_whole_past(&mut self) {
         self.passes.activity.reads_whole_past = true;

@@ -7,6 +7,7 @@ use futures_util::FutureExt;
 use tokio::time::sleep;
 
 use crate::config::Thresholds;
+use crate::estimate::Followed;
 use crate::model::{Quality, Reading, Sample};
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
@@ -34,6 +35,8 @@ pub(super) struct Passes {
     pub deeds: DeedWatch,
     pub chosen_name: ChosenName,
     pub spellings: Spellings,
+    /// Whether a pass ends with its first round, which has the counts and the leases.
+    pub is_for_leases: bool,
     /// The number of the current pass.
     pub number: u64,
 }
@@ -175,7 +178,13 @@ impl Passes {
             audience: extent.audience,
         };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
-        let mut followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
+        let mut followed = if self.is_for_leases {
+            Vec::from_iter(
+                queues.iter().map(|queue| Followed { ways: queue.ways(), ..Followed::default() }),
+            )
+        } else {
+            Box::pin(self.activity.read(context, &queues, &samples)).await
+        };
         let of_name = NameContext { session, pacer, limits, has_profiles: known.has_profiles };
         Box::pin(self.chosen_name.follow(of_name, &queues, &samples, &mut followed)).await;
         let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;

@@ -185,6 +185,11 @@ impl SlowSampler {
         self.open.as_ref().map(|open| open.known().left_out(&open.session)).unwrap_or_default()
     }
 
+    /// The session and its queues, unless it has yet to connect or was lost.
+    pub(crate) fn opened(&self) -> Option<(&Session, &[Queue])> {
+        self.open.as_ref().map(|open| (&open.session, open.known().queues.as_slice()))
+    }
+
     /// A queue that the last pass read.
     pub(crate) fn queue(&self, name: &str) -> Option<&Queue> {
         self.open.as_ref()?.known().queues.iter().find(|queue| queue.name() == name)
