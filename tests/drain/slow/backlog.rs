@@ -11,6 +11,7 @@ use pgwake::queue::profile::Profile;
 use pgwake::worker::{self, Handler, HandlerError, Setup, Stop};
 use tokio_postgres::Client;
 
+use crate::program;
 use crate::support::drain_scene::Scene;
 use crate::support::queue::run;
 use crate::support::{DEADLINE, server, wait_until};
@@ -54,15 +55,18 @@ async fn drain(scene: &Scene, holding: &str, change: &'static str) -> Vec<usize>
     ran
 }
 
-async fn try_to_drain(scene: &Scene, holding: &str, change: &'static str) -> (Vec<usize>, bool) {
-    let profile = format!(
+fn profile(holding: &str) -> String {
+    format!(
         "table = 'outbox'\ncolumns.id = 'id'\ncolumns.payload = 'n'\ncolumns.created_at = 'created_at'\n{holding}"
-    );
+    )
+}
+
+async fn try_to_drain(scene: &Scene, holding: &str, change: &'static str) -> (Vec<usize>, bool) {
     let options = Options { conninfo: Some(scene.conninfo.clone()), ..Options::default() };
     let setup = Setup {
         name: worker::unique_name(),
         conninfo: Conninfo::resolve(&options, &|_| None).unwrap(),
-        profiles: vec![Profile::parse(&profile, "outbox").unwrap()],
+        profiles: vec![Profile::parse(&profile(holding), "outbox").unwrap()],
         settings: WorkerSettings { budget: None, concurrency: 1, ..WorkerSettings::default() },
         until_empty: true,
     };
@@ -71,6 +75,61 @@ async fn try_to_drain(scene: &Scene, holding: &str, change: &'static str) -> (Ve
     let (_stop, stopped) = Stop::new();
     let ended = Box::pin(worker::run(setup, handler, None, Arc::new(|_: Event| {}), stopped)).await;
     (ran.lock().clone(), ended.is_ok())
+}
+
+async fn rows_read(scene: &Scene) -> usize {
+    let others = "select count(*) from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid()";
+    wait_until("the worker has reported", DEADLINE, async || {
+        (scene.text(others).await == "0").then_some(())
+    })
+    .await;
+    let read = "select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relname = 'outbox'";
+    scene.text(read).await.parse().unwrap()
+}
+
+const FINISHED: usize = 100_000;
+
+async fn short_backlog() -> Scene {
+    let sql = format!(
+        "create table outbox (id serial primary key, n int, status text default 'ready', created_at timestamptz not null default now(),
+           sent_at timestamptz) with (autovacuum_enabled = off);
+         insert into outbox (n, status, sent_at) select 0, 'done', now() from generate_series(1, {FINISHED});
+         insert into outbox (n) select generate_series(1, 90);
+         analyze outbox"
+    );
+    Scene::on(server(), &sql, "").await
+}
+
+#[tokio::test]
+async fn a_short_backlog_does_not_read_the_finished_rows_for_each_job() {
+    let scene = short_backlog().await;
+    assert_eq!(drain(&scene, &format!("order = 'id'\n{ROW_LOCK}"), "").await, Vec::from_iter(1..=90));
+    let passes = rows_read(&scene).await / FINISHED;
+    assert!(passes <= 25, "{passes}");
+}
+
+#[tokio::test]
+async fn with_the_advised_index_claims_read_no_finished_row_and_the_advice_ends() {
+    for holding in [format!("order = 'id'\n{ROW_LOCK}"), format!("order = 'n'\n{WORDS}"), WORDS.to_owned()]
+    {
+        let scene = short_backlog().await;
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("outbox.toml");
+        std::fs::write(&file, profile(&holding)).unwrap();
+        let check = || {
+            program::run(&["profile", "check", file.to_str().unwrap(), "-d", &scene.conninfo], &[], "").out
+        };
+        let advice = check();
+        assert!(advice.contains("claims of a drain") && !advice.contains("through an index"), "{advice}");
+        let for_claims =
+            advice.lines().filter_map(|line| line.trim().strip_prefix("add: ")).next_back().unwrap();
+        run(&scene.db.connect().await, for_claims).await;
+        assert!(!check().contains("claims of a drain"), "{for_claims}");
+        let before = rows_read(&scene).await;
+        assert_eq!(drain(&scene, &holding, "").await, Vec::from_iter(1..=90));
+        let passes = (rows_read(&scene).await - before) / FINISHED;
+        assert!(passes <= 5, "{passes} with {for_claims}");
+    }
 }
 
 #[tokio::test]
@@ -83,13 +142,7 @@ async fn a_job_costs_the_server_a_few_rows_and_not_the_backlog() {
     for (key, holding) in [("serial", ROW_LOCK), (random, WORDS), (random, &marker), ("serial", &fenced)] {
         let scene = backlog(key).await;
         assert_eq!(drain(&scene, holding, "").await, Vec::from_iter(1..=JOBS), "{holding}");
-        let others = "select count(*) from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid()";
-        wait_until("the worker has reported", DEADLINE, async || {
-            (scene.text(others).await == "0").then_some(())
-        })
-        .await;
-        let read = "select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relname = 'outbox'";
-        let read: usize = scene.text(read).await.parse().unwrap();
+        let read = rows_read(&scene).await;
         // A scan for each job would read at least half of the rows each time.
         assert!((JOBS..JOBS * JOBS / 8).contains(&read), "{read} rows were read with {holding}");
     }

@@ -152,6 +152,32 @@ async fn a_killed_give_up_has_a_private_file_that_the_log_names() {
 }
 
 #[tokio::test]
+async fn batches_grow_and_a_cut_in_a_large_one_loses_no_job() {
+    let scene = Scene::with_jobs(6_000).await;
+    let cut = "
+        create function public.cut() returns trigger language plpgsql as
+          'begin perform pg_terminate_backend(pg_backend_pid()); return null; end';
+        create trigger cut after update on pgwake.jobs for each row when (new.id = 5900) execute function public.cut()";
+    run(&scene.client, cut).await;
+    assert_eq!(scene.job("give-up --queue jobs --all --yes").code, 1);
+    let largest = "select max(jobs) from (select count(*) as jobs from pgwake.jobs where status = 'failed' group by xmin::text) b";
+    assert!((101..=1_000).contains(&number(&scene.client, largest).await));
+    assert_eq!(scene.undo_first("--yes").code, 0);
+    assert_eq!(scene.failed().await, "");
+}
+
+#[tokio::test]
+async fn a_batch_with_long_errors_gets_several_lines_and_comes_back_whole() {
+    let scene = Scene::with_jobs(10).await;
+    run(&scene.client, "update pgwake.jobs set last_error = repeat('x', 1000000)").await;
+    scene.job("give-up --queue jobs --all --yes");
+    assert!(std::fs::read_to_string(scene.file()).unwrap().lines().count() > 2);
+    assert_eq!(scene.undo_first("--yes").code, 0);
+    let whole = "select count(*) from pgwake.jobs where status = 'ready' and length(last_error) = 1000000";
+    assert_eq!(number(&scene.client, whole).await, 10);
+}
+
+#[tokio::test]
 async fn a_batch_that_was_saved_and_not_committed_counts_for_nothing() {
     let scene = Scene::with_jobs(3).await;
     let refuse_at_commit = "
