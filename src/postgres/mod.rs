@@ -11,6 +11,7 @@ mod connection;
 mod conninfo;
 mod doubts;
 mod error;
+mod first_message;
 mod guard;
 mod index_paths;
 mod late_commit;

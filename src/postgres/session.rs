@@ -18,12 +18,13 @@ use super::connection::{Connection, LAST_CLOSED, connection_closed, pause_for_li
 use super::conninfo::{Conninfo, TrustedOwners};
 use super::doubts::Doubts;
 use super::error::{Error, Fields, connect_hint, sqlstate};
+use super::first_message::first_message;
 use super::index_paths::IndexPaths;
 use super::logins::Turn;
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
 use super::resting::Gathering;
-use super::session_settings::{GUEST_SETTINGS, SETTINGS, SessionSettings, WAS_WRITABLE, start_sql};
+use super::session_settings::{GUEST_SETTINGS, SETTINGS, SessionSettings, WAS_WRITABLE};
 use super::stopwatch::Stopwatch;
 use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, text_enum};
@@ -196,7 +197,7 @@ impl Session {
             _ => {}
         }
         let read_only = only_reads.then_some(("default_transaction_read_only", "on"));
-        let start = start_sql(&[&all[..], read_only.as_slice()].concat(), self.is_guest());
+        let start = first_message(&[&all[..], read_only.as_slice()].concat(), self.is_guest());
         let row = self.query_simple(&start).await?.pop();
         let row = row.ok_or_else(|| Error::Value("the server didn't describe the session".to_owned()))?;
         self.pid = row.number_in("pid").unwrap_or_default();

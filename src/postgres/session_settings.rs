@@ -16,15 +16,10 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::{Row, Statement};
 
 use super::error::Error;
-use super::owner_check::IS_POWERFUL;
-use super::{Param, Session, fill};
+use super::{Param, Session};
 
 /// Start-up option that reaches the server only without a pooler.
 pub(super) const DIRECT_OPTION: &str = "-c pgwake.direct=on";
-
-/// Whether [`DIRECT_OPTION`] is missing.
-const IS_POOLED: &str =
-    "coalesce(pg_catalog.current_setting('pgwake.direct', true), '') operator(pg_catalog.<>) 'on'";
 
 /// Disables idle_session_timeout (PostgreSQL 14 and later), which would keep disconnecting our idle sessions (57P05).
 pub(super) const DISABLE_IDLE_TIMEOUT: &str = "\
@@ -90,25 +85,6 @@ impl SessionSettings {
         let local = self.local.lock();
         as_sql("set local", local.iter().map(|(name, value)| (name.as_str(), value.as_str())))
     }
-}
-
-/// The first message of a session. The server itself decides whether the settings last, so pgwake needn't wait to hear of a pooler.
-///
-/// Its first statement runs under the role's search_path, which may contain other users' functions and operators. So all
-/// names in it are schema-qualified.
-pub(super) fn start_sql(settings: &[(&str, &str)], is_guest: bool) -> String {
-    let mut calls = Vec::new();
-    for (name, value) in settings {
-        calls.push(format!("pg_catalog.set_config('{name}', '{}', is_shared)", value.trim_matches('\'')));
-    }
-    fill!(
-        "start.sql",
-        calls = calls.join(", "),
-        is_pooled = IS_POOLED,
-        is_guest,
-        disable_idle_timeout = DISABLE_IDLE_TIMEOUT,
-        is_powerful = IS_POWERFUL
-    )
 }
 
 /// SQL that sets each name to its value. `set` is `set` or `set local`.

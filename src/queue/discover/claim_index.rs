@@ -4,7 +4,6 @@ use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::plans::{PresentIndexes, is_unbounded, partial_indexes, walk};
 use crate::queue::profile::WorkSql;
-use crate::queue::statement::required;
 
 /// Makes the planner prefer any index to a sequential scan or a sort, as worker sessions do.
 const AS_WORKER: &[(&str, &str)] =
@@ -57,8 +56,14 @@ impl Queue {
         work: &WorkSql,
     ) -> Result<Option<String>, Error> {
         let Some(index) = &work.claim_index else { return Ok(None) };
-        let plan = required(&self.inner.sql.pick)?.plan(session, AS_WORKER, &[]).await?;
-        let (plan, relation) = (&plan[0]["Plan"], self.profile().relation());
+        let relation = self.profile().relation();
+        let sql = format!(
+            "select from {relation} t where {} order by {} limit 10",
+            work.is_claimable(),
+            work.order()
+        );
+        let plan = session.explain(AS_WORKER, &sql, &[]).await?;
+        let plan = &plan[0]["Plan"];
         let (partial, present) =
             tokio::join!(partial_indexes(session, plan), PresentIndexes::read(session, &relation));
         let partial = partial?;

@@ -72,6 +72,22 @@ pub(in crate::queue) struct LeaseEnd {
 }
 
 impl WorkSql {
+    pub(in crate::queue) fn is_expired(&self) -> String {
+        match &self.lease_end {
+            Some(end) => format!("{} and {}", end.is_leased, end.is_over),
+            None => "false".to_owned(),
+        }
+    }
+
+    pub(in crate::queue) fn is_claimable(&self) -> String {
+        format!("({} or {})", self.is_ready, self.is_expired())
+    }
+
+    /// That of claims.
+    pub(in crate::queue) fn order(&self) -> &str {
+        self.own_order.as_deref().unwrap_or(&self.due_order)
+    }
+
     /// The condition that finds the job whose id this SQL returns.
     pub(in crate::queue) fn has_id(&self, id: impl std::fmt::Display) -> String {
         self.by_id.replace(JOB_ID, &id.to_string())

@@ -389,10 +389,11 @@ impl SlowSampler {
         let probe_timeout = self.setup.sampling.probe_timeout;
         let (session, queue) = self.find_queue(name).await?;
         let run = async {
-            let (clock, mut found, releases) = join!(
+            let (clock, mut found, releases, log) = join!(
                 server_figures::clock(session),
                 queue.job(session, id, payload),
-                queue.releases_of(session, id)
+                queue.releases_of(session, id),
+                Box::pin(queue.job_log(session, id))
             );
             let now = clock?.now;
             if let Ok(Some(job)) = &mut found
@@ -412,7 +413,7 @@ impl SlowSampler {
                 }
             }
             if let Ok(Some(job)) = &mut found
-                && let Some(log) = Box::pin(queue.job_log(session, id)).await.transpose()
+                && let Some(log) = log.transpose()
             {
                 job.log = reading(log, now);
             }

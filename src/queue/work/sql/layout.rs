@@ -21,7 +21,7 @@ impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
         let done = if work.deletes_done { Write::Delete } else { Write::Update(&work.writes.done) };
         let shared = Statements {
-            due_types: self.due_types(&is_claimable(work)),
+            due_types: self.due_types(&work.is_claimable()),
             at_limit: self.at_limit(work, Listed::AllBut),
             at_limit_types: self.at_limit(work, Listed::Only),
             pick: Some(self.layout_pick(work, Listed::AllBut)),
@@ -39,13 +39,13 @@ impl Builder<'_> {
             let claim_types = self.lock_row(work, Listed::Only, Among::AllRows);
             return Statements { claim: Some(claim), claim_types: Some(claim_types), ..shared };
         }
-        let is_it = format!("{} and {}", is_claimable(work), work.has_id(WANTED_ID));
+        let is_it = format!("{} and {}", work.is_claimable(), work.has_id(WANTED_ID));
         let one = self.layout_rows(work, CLAIM, &is_it, "false", Among::AllRows);
         let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut, Among::AllRows);
         let waiting_types = self.layout_claim(work, &work.is_ready, Listed::Only, Among::AllRows);
         Statements {
-            claim: Some(self.layout_claim(work, &is_claimable(work), Listed::AllBut, Among::AllRows)),
-            claim_types: Some(self.layout_claim(work, &is_claimable(work), Listed::Only, Among::AllRows)),
+            claim: Some(self.layout_claim(work, &work.is_claimable(), Listed::AllBut, Among::AllRows)),
+            claim_types: Some(self.layout_claim(work, &work.is_claimable(), Listed::Only, Among::AllRows)),
             claim_due_at: Some(waiting.clone()),
             claim_due_at_types: Some(waiting_types.clone()),
             claim_waiting: Some(waiting),
@@ -93,11 +93,11 @@ impl Builder<'_> {
         if work.locks_rows {
             return Some(self.lock_row(work, types, Among::ListedIds));
         }
-        Some(self.layout_claim(work, &is_claimable(work), types, Among::ListedIds))
+        Some(self.layout_claim(work, &work.is_claimable(), types, Among::ListedIds))
     }
 
     fn layout_pick(&self, work: &WorkSql, types: Listed) -> Statement {
-        let is_wanted = is_claimable(work) + &self.rows("", PICK).filter(types);
+        let is_wanted = work.is_claimable() + &self.rows("", PICK).filter(types);
         ids_of(&self.layout_rows(work, PICK, &is_wanted, "false", Among::AllRows))
     }
 
@@ -111,7 +111,7 @@ impl Builder<'_> {
     ) -> String {
         let mut table = self.p.relation();
         let mut is_wanted = is_wanted.to_owned();
-        let mut order = work.own_order.as_deref().unwrap_or(&work.due_order);
+        let mut order = work.order();
         if among == Among::ListedIds {
             table =
                 format!("unnest({WANTED_IDS}) with ordinality as listed(pgwake_id, pgwake_turn), {table}");
@@ -119,7 +119,7 @@ impl Builder<'_> {
             is_wanted = format!("{} and coalesce({is_wanted}, false)", work.has_id("listed.pgwake_id"));
             order = "listed.pgwake_turn";
         }
-        let expired = format!("({}) is true", is_expired(work));
+        let expired = format!("({}) is true", work.is_expired());
         fill!(
             "claim/layout_rows.sql",
             place = self.place(),
@@ -166,15 +166,4 @@ impl Builder<'_> {
         let is_own = work.is_own.as_deref().unwrap_or("false");
         self.give_back_where(&format!("{is_own} and {}::text <> all ({WANTED_IDS})", work.id))
     }
-}
-
-fn is_expired(work: &WorkSql) -> String {
-    match &work.lease_end {
-        Some(end) => format!("{} and {}", end.is_leased, end.is_over),
-        None => "false".to_owned(),
-    }
-}
-
-fn is_claimable(work: &WorkSql) -> String {
-    format!("({} or {})", work.is_ready, is_expired(work))
 }
