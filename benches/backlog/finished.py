@@ -43,10 +43,10 @@ def time_command(database: Database, command: list[str]) -> Timed:
     return sorted(runs, key=lambda run: run.seconds)[ROUNDS // 2]
 
 
-def wait_for(dashboard: Dashboard, text: str) -> bool:
+def wait_for(dashboard: Dashboard, text: str, patience_s: float = PATIENCE_S) -> bool:
     began = time.monotonic()
     while text not in dashboard.ask_tmux("capture-pane", "-p"):
-        if time.monotonic() - began > PATIENCE_S:
+        if time.monotonic() - began > patience_s:
             return False
         time.sleep(0.005)
     return True

@@ -9,7 +9,7 @@ from pathlib import Path
 from benches.incidents.install import build_pgwake
 from benches.incidents.processes import BrokenRun
 
-from . import busy, cost, drain, finished, give_up
+from . import busy, commands, cost, drain, finished, give_up
 
 
 def program_path(text: str) -> Path:
@@ -27,11 +27,11 @@ def positive(text: str) -> int:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="run.sh backlog", description="Measures pgwake on large backlogs.")
-    commands = parser.add_subparsers(dest="benchmark", required=True)
+    benchmarks = parser.add_subparsers(dest="benchmark", required=True)
 
     def add_command(name: str, about: str, names: list[str], jobs: int, seconds: int) -> argparse.ArgumentParser:
         """A benchmark doesn't get the options whose defaults are empty or 0."""
-        command = commands.add_parser(name, help=about, description=about)
+        command = benchmarks.add_parser(name, help=about, description=about)
         add = command.add_argument
         add("--program", type=program_path, action="append", metavar="PATH", help="repeatable (default: a new build)")
         if jobs:
@@ -53,6 +53,7 @@ def parse_options() -> argparse.Namespace:
     add("--own-indexes", action="store_true", help="don't measure again with the indexes that doctor advises")
     add_command("give-up", "Time giving up a flood.", [flood.library.name for flood in give_up.FLOODS], 50_000, 0)
     add_command("finished", "Time a search, check and the first frame on finished jobs.", [], 1_000_000, 0)
+    add_command("commands", "Time each command, near and far, on a small table and a large one.", [], 1_000_000, 0)
     add_command("busy", "Compare the dashboard's processor time with pg_activity's.", [], 0, 60)
     return parser.parse_args()
 
@@ -63,9 +64,9 @@ def main() -> int:
         sys.exit("run.sh: this needs tmux, to open the dashboard")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     options.program = options.program or [build_pgwake()]
-    runs = {"drain": drain.run, "cost": cost.run, "give-up": give_up.run, "finished": finished.run, "busy": busy.run}
+    benchmarks = {"drain": drain, "cost": cost, "give-up": give_up, "finished": finished, "commands": commands, "busy": busy}
     try:
-        return runs[options.benchmark](options)
+        return int(benchmarks[options.benchmark].run(options))
     except BrokenRun as error:
         sys.exit(f"run.sh: {error}")
     except KeyboardInterrupt:

@@ -6,7 +6,7 @@ use pgwake::postgres::{self, Conninfo};
 use pgwake::sampler::{Sampler, Setup};
 use tokio_postgres::Client;
 
-pub const TABLE: &str = include_str!("../../tests/libraries/fixtures/oban.sql");
+const TABLE: &str = include_str!("../../tests/libraries/fixtures/oban.sql");
 const PASSES: u32 = 20;
 
 /// An incident: of the newest tenth of the jobs, a third is ready, a third waits for a retry, and 200 are running. No

@@ -13,7 +13,6 @@
 //! | `library` | the figures of `pass` and `idle` on a bloated Oban table of ROWS rows | 5 ms, 1 % |
 //! | `traffic` | bytes to and from the server: idle, with 50 queues, with 10,000 leases | 4, 20, 50 kB/s |
 //! | `fleet` | 200 databases: first rows, age of the figures, a fault's delay, memory, CPU | 1, 15, 20 s, 64 MiB, 10 % |
-//! | `far` | `check` on an idle queue over a link of 100 ms | 3 s |
 //! | `worker` | statements of an idle worker in 15 s, beside its heartbeats | 5 |
 //! | `drain` | jobs per second of `pgwake work` | |
 //!
@@ -23,7 +22,6 @@
 
 mod churn;
 mod estimated;
-mod far;
 #[allow(dead_code, reason = "the benchmark needs only a few scenes")]
 #[path = "../../tests/screens/fixtures.rs"]
 mod fixtures;
@@ -63,7 +61,7 @@ fn main() {
     };
     let [start, idle, large, key, pass, library] =
         ["start", "idle", "large", "key", "pass", "library"].map(wanted);
-    let [traffic, fleet, far, worker, drain] = ["traffic", "fleet", "far", "worker", "drain"].map(wanted);
+    let [traffic, fleet, worker, drain] = ["traffic", "fleet", "worker", "drain"].map(wanted);
     if wanted("frame") {
         frame::all();
     }
@@ -84,9 +82,6 @@ fn main() {
         tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     if traffic {
         runtime.block_on(traffic::all());
-    }
-    if far {
-        runtime.block_on(far::all());
     }
     if worker {
         runtime.block_on(worker::idle());

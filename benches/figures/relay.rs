@@ -1,14 +1,11 @@
-//! A TCP relay in front of a server. It counts the bytes of both directions, and can delay them or keep
-//! some databases silent.
+//! A TCP relay in front of a server. It counts the bytes of both directions, and can keep some databases silent.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep, sleep_until};
 
 /// A database whose name begins like this never answers.
 pub const SILENT: &str = "silent_";
@@ -17,7 +14,6 @@ pub const STOPS: &str = "stops_";
 
 #[derive(Default)]
 struct Shared {
-    one_way: Duration,
     bytes: AtomicU64,
     has_stopped: AtomicBool,
 }
@@ -29,13 +25,9 @@ pub struct Relay {
 
 impl Relay {
     pub async fn to(server_port: u16) -> Self {
-        Self::far_from(server_port, Duration::ZERO).await
-    }
-
-    pub async fn far_from(server_port: u16, round_trip: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let shared = Arc::new(Shared { one_way: round_trip / 2, ..Shared::default() });
+        let shared = Arc::new(Shared::default());
         let counted = shared.clone();
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
@@ -67,7 +59,6 @@ async fn relay(mut client: TcpStream, port: u16, shared: Arc<Shared>) -> std::io
     let mut server = TcpStream::connect(("127.0.0.1", port)).await?;
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
-    sleep(shared.one_way).await;
     server.write_all(&first[..length]).await?;
     shared.bytes.fetch_add(length as u64, Ordering::Relaxed);
     let ((from_client, to_client), (from_server, to_server)) = (client.split(), server.split());
@@ -89,16 +80,13 @@ async fn forward(
         while let length @ 1.. = from.read(&mut buffer).await? {
             if !(may_stop && shared.has_stopped.load(Ordering::Relaxed)) {
                 shared.bytes.fetch_add(length as u64, Ordering::Relaxed);
-                let _ = send.send((Instant::now() + shared.one_way, buffer[..length].to_vec()));
+                let _ = send.send(buffer[..length].to_vec());
             }
         }
         Ok(())
     };
     let write = async {
-        while let Some((arrival, bytes)) = under_way.recv().await {
-            if arrival > Instant::now() {
-                sleep_until(arrival).await;
-            }
+        while let Some(bytes) = under_way.recv().await {
             to.write_all(&bytes).await?;
         }
         Ok(())

@@ -1,7 +1,6 @@
 //! A throwaway server that is reached over TCP with a password, through a relay.
 
 use std::process::Command;
-use std::time::Duration;
 
 use pgwake::demo::{Options, Server};
 use tokio_postgres::Client;
@@ -49,10 +48,6 @@ impl Site {
                       grant select on all sequences in schema pgwake to watcher";
         let client = connect(&self.server.conninfo(database)).await;
         client.batch_execute(&format!("{sql}; {grants}")).await.unwrap();
-    }
-
-    pub async fn far_relay(&self, round_trip: Duration) -> Relay {
-        Relay::far_from(self.server.port(), round_trip).await
     }
 
     pub async fn another_relay(&self) -> Relay {
