@@ -7,8 +7,8 @@ use super::{Connect, Failure, Options, print_err, print_warnings};
 use crate::postgres::{Conninfo, Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
-use crate::sampler::Setup;
 use crate::sampler::unknown_tables::{Guessed, find_tables, guess_tables};
+use crate::sampler::{Sampler, Setup};
 use crate::text::{clean, did_you_mean, list_names, quote_shell};
 
 /// Number of tables that get a line of their own.
@@ -67,6 +67,33 @@ pub(super) async fn add_guesses(
     Ok(found)
 }
 
+/// Adds the tables that surely are queues to `setup`, if the user has named no queue, and the application made all that are open.
+/// Returns the tables that it has recognized. `None` if it hasn't looked, or couldn't.
+pub(super) async fn add_guesses_beside(
+    connect: &Connect,
+    setup: &mut Setup,
+    sampler: &Sampler,
+) -> Option<Vec<Draft>> {
+    if !is_search(connect, &setup.profiles) || !are_all_hand_written(sampler.queues()) {
+        return None;
+    }
+    let session =
+        connect_sharing(&setup.conninfo, &sampler.slots(), setup.sampling.probe_timeout).await.ok()?;
+    let Guessed { mut profiles, mut tables } =
+        guess_tables(&session, sampler.queues(), &setup.profiles, None).await.ok()?;
+    // A table that doesn't fit its profile has a warning already.
+    let is_skipped = |relation: String| sampler.skipped().iter().any(|queue| queue.relation == relation);
+    profiles.retain(|profile| !is_skipped(profile.relation()));
+    tables.drafts.retain(|draft| !is_skipped(draft.relation()));
+    setup.profiles.extend(profiles);
+    print_warnings(&left_out(&tables));
+    Some(tables.drafts)
+}
+
+fn are_all_hand_written(queues: &[Queue]) -> bool {
+    queues.iter().all(|queue| queue.profile().is_hand_written())
+}
+
 fn left_out(found: &Candidates) -> Vec<String> {
     let unread = found.unread.iter().take(NAMED);
     let unread = unread.map(|(table, why)| format!("{table} looks like a queue, but can't be read: {why}"));
@@ -90,6 +117,9 @@ pub(super) async fn mention_others(
         print_err(format_args!(
             "pgwake: to see how a guessed table is read: pgwake profile suggest{options} {table}"
         ));
+        return;
+    }
+    if are_all_hand_written(open) {
         return;
     }
     let Ok(session) = self::connect(&setup.conninfo, setup.sampling.probe_timeout).await else { return };

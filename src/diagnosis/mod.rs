@@ -46,4 +46,4 @@ pub use views::check;
 pub use views::runbook;
 pub(crate) use views::shown_facts::ShownFacts;
 pub use watch::{QueueWatch, Watch};
-pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
+pub(crate) use watch::{Reconnects, WorkerTotals};

@@ -99,6 +99,10 @@ pub(super) fn queue_channel(queue: &Queue) -> Check {
     const CHECK: &str = "channel";
     match queue.channel() {
         Some(channel) => Check::pass(CHECK, clean(&quote_ident(channel))),
+        None if !queue.possible_channels().is_empty() => {
+            let names = clean(&queue.possible_channels().join(" or "));
+            Check::pass(CHECK, format!("unknown, and may be {names}; if so, set channel in the profile"))
+        }
         None if Owner::of(queue) != Owner::Pgwake => {
             Check::pass(CHECK, "none in the profile: its workers find jobs in their own way")
         }

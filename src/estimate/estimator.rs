@@ -247,6 +247,8 @@ impl Estimator {
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
         set_rates(sample, take(&mut self.done), self.ends.recorded_rate.as_ref(), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
+        let first_id = waiting.and_then(<[_]>::first).map(|job| job.id.as_str());
+        sample.activity.failed_first = self.ends.failed_first(sample, first_id);
         let context = named_queues::Context {
             ends: &self.ends,
             inflow: read.inflow.as_ref(),

@@ -118,7 +118,10 @@ impl LineWatch {
             let state = found.and_then(|found| found.state);
             let attempts = found.map_or(again.and_then(|job| job.attempts), |found| found.attempts);
             if matches!(state, Some(JobState::Running | JobState::Done)) || attempts > known.job.attempts {
-                let is_work = state == Some(JobState::Done) || attempts <= Some(FRESH_ATTEMPTS);
+                // A job that's back in its old place has failed, and is still in the way of the others.
+                let is_back =
+                    again.is_some_and(|job| job.due == known.job.due) && state != Some(JobState::Running);
+                let is_work = state == Some(JobState::Done) || attempts <= Some(FRESH_ATTEMPTS) && !is_back;
                 left.worked |= is_work;
                 left.succeeded |= state == Some(JobState::Done);
                 left.restarted |= !is_work;
@@ -465,6 +468,17 @@ mod tests {
                 is_leftover,
                 "{named_queue} {waited_s}"
             );
+        }
+    }
+
+    #[test]
+    fn an_attempt_that_puts_a_job_back_in_its_place_is_no_work() {
+        for (waited_s, is_work) in [(600, false), (0, true)] {
+            let mut line = LineWatch::default();
+            line.update(&read_of(&[job_of("", "1", 600)]), &[], false, Served::Table);
+            let tried = FirstJob { attempts: Some(1), ..job_of("", "1", waited_s) };
+            let left = line.update(&read_of(&[tried]), &[], false, Served::Table);
+            assert_eq!((left.worked, left.restarted), (is_work, !is_work));
         }
     }
 

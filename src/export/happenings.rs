@@ -84,6 +84,9 @@ pub(crate) fn of_workers(mut events: Vec<RosterEvent>, now: DateTime<Utc>) -> Ve
             RosterChange::SignedOff | RosterChange::SessionEnded => {
                 (format!("{name} left"), "more workers left")
             }
+            RosterChange::ListenerEnded => {
+                (format!("the listener of {session} ended"), "more listeners ended")
+            }
             RosterChange::Died => (format!("{name} went silent"), "more workers went silent"),
             RosterChange::SessionBegan => (format!("a worker started ({session})"), "more workers started"),
             RosterChange::NamelessSessionEnded => {

@@ -128,11 +128,11 @@ fn claims(s: &Sample) -> Vec<String> {
 fn reconnects(s: &Sample, watch: &Watch) -> Vec<String> {
     let reported = figure(&s.vitals.reconnects, |n| count(u64::try_from(*n).unwrap_or(0)));
     let mut parts = Vec::new();
-    match watch.queue(&s.queue).map(|queue| &queue.reconnects).filter(|seen| seen.total() > 0) {
+    match watch.queue(&s.queue).map(|queue| &queue.reconnects).filter(|seen| seen.of_workers > 0) {
         None => parts.push(reported),
         Some(seen) => {
             let mark = if seen.uncertain > 0 { "~" } else { "" };
-            parts.push(format!("{mark}{} since pgwake started", count(seen.total())));
+            parts.push(format!("{mark}{} since pgwake started", count(seen.of_workers)));
             if s.vitals.reconnects.exact_value().is_some() {
                 parts.push(format!("workers report {reported}"));
             }

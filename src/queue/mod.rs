@@ -138,6 +138,8 @@ struct Inner {
     refused: work::Refused,
     postponed: work::Postponed,
     upcoming: work::Upcoming,
+    /// One of the possible channels, once a watch has seen that its listeners work on this table.
+    channel_of_workers: std::sync::OnceLock<String>,
 }
 
 #[cfg_attr(feature = "internals", visibility::make(pub))]
@@ -197,7 +199,11 @@ impl Queue {
 
     pub fn wake_refusal(&self) -> Option<String> {
         if self.channel().is_none() {
-            return Some("this queue has no wake-up channel".to_owned());
+            let why = match self.possible_channels() {
+                [] => "this queue has no wake-up channel",
+                _ => "this queue's wake-up channel is unknown",
+            };
+            return Some(why.to_owned());
         }
         let payload = &self.inner.description.wake_payload;
         let library = self.profile().library_name().filter(|_| payload.is_none())?;
@@ -223,6 +229,11 @@ impl Queue {
     pub(crate) fn lacks_channel(&self) -> bool {
         self.inner.completed.is_channel_assumed
             || self.channel().is_none() && self.profile().seeks_channel()
+    }
+
+    /// The channels in use that may be its own, while it lacks one.
+    pub(crate) fn possible_channels(&self) -> &[String] {
+        &self.inner.completed.possible_channels
     }
 
     /// Whether it raises no alert until a row is known to have been deleted.
@@ -277,6 +288,9 @@ impl Queue {
             is_guessed: p.is_guessed(),
             asks_before: self.asks_before(),
             is_channel_assumed: self.inner.completed.is_channel_assumed,
+            possible_channels: self
+                .lacks_channel()
+                .then(|| self.possible_channels().iter().map(|name| clean(name)).collect()),
         }
     }
 

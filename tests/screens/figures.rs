@@ -146,7 +146,7 @@ fn done_names_its_source_and_an_old_rate_has_its_date() {
 }
 
 #[test]
-fn a_restart_counts_once_and_stays() {
+fn reconnects_counts_the_workers_and_neither_a_restart_nor_pgwakes_own() {
     let mut app = connected(setup());
     let event =
         |second| Reconnected { worker: "w".into(), at: quiet(second).taken_at, ..Reconnected::default() };
@@ -160,10 +160,12 @@ fn a_restart_counts_once_and_stays() {
             s.clients.reconnects.extend((second < END).then(|| event(24)));
         });
     }
-    assert_eq!(figure(&app, "Reconnects"), format!("≥3 last {}", &app.clock(event(24).at)[..5]));
+    assert_eq!(figure(&app, "Reconnects"), format!("≥1 last {}", &app.clock(event(24).at)[..5]));
     focus_tiles(&mut app);
     keys(&mut app, "jjjjj\n");
-    assert_shows(&app, SMALL, &["1 restart", "1 other reconnect", "1 reconnect", "the server restarted"]);
+    assert_shows(&app, SMALL, &["1 reconnect since"]);
+    let all = &app.queue().unwrap().reconnects;
+    assert_eq!((all.restarts, all.own, all.total()), (1, 1, 3), "the JSON and the metrics have them all");
 }
 
 #[test]

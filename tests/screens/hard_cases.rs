@@ -244,13 +244,12 @@ fn a_type_that_failed_before_the_dashboard_opened_is_red_from_then_on() {
 }
 
 #[test]
-fn an_outbox_that_names_no_holder_has_no_list_of_them() {
+fn an_outbox_that_names_no_holder_has_one_row_for_its_leases() {
     let app = watched(|sample, second| {
         with_types(sample, second, &[("order.created", 30, 0), ("order.paid", 10, 0)]);
         hold(sample, vec![lease(second, second, "", 0, 60)], &[]);
     });
-    assert_shows(&app, SMALL, &["1 held"]);
-    assert!(!text(&app, SMALL).contains("Lease holders"));
+    assert_shows(&app, SMALL, &["1 held", "Lease holders", "not recorded"]);
     picture("hard_no_holder", &app, "", SMALL, &dark());
 }
 

@@ -136,7 +136,8 @@ fn a_bad_deploy_and_a_dead_worker_both_show_and_one_key_releases() {
 fn long_jobs_get_a_look_and_only_they_are_released() {
     for (holder, has_name) in [("pool-28291", true), ("a worker", false), ("", false)] {
         let mut app = incident(holder, false);
-        assert_line(&app, 5, &["3 jobs are stuck", "if that worker is gone, r releases"]);
+        let advice = if has_name { "if that worker is gone" } else { "if those workers are gone" };
+        assert_line(&app, 5, &["3 jobs are stuck", advice, "r releases"]);
         // The selected problem has nothing to release, so the key moves on.
         let from_above = matched(&keys(&mut app, "r"), JobAction::Release);
         assert_eq!(from_above.ids.unwrap(), ["1", "2", "3"]);

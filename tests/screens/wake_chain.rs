@@ -6,7 +6,7 @@ use pgwake::model::{Lease, Message, Pace, Reading, Trouble, Wake, WorkerSessions
 use pgwake::tui::state::{App, Msg, update};
 
 use super::fixtures::*;
-use super::view::assert_shows;
+use super::view::{assert_shows, text};
 
 const POLL: u64 = 20;
 
@@ -15,7 +15,9 @@ const POLL: u64 = 20;
 enum Phase {
     Prompt,
     Deaf,
-    /// The same, but the jobs of a poll run for so many seconds, and the next ones arrive meanwhile.
+    /// The same, with a poll every five seconds.
+    DeafButQuick,
+    /// The same as `Deaf`, but the jobs of a poll run for so many seconds, and the next ones arrive meanwhile.
     DeafAfterRun(u64),
     /// Other jobs come as rarely as polls and run for so many seconds. No worker takes the first one.
     PassedOver(u64),
@@ -45,6 +47,7 @@ fn play(always_wakes: bool, phases: &[(Phase, u64)]) -> App {
             let waiting = match phase {
                 Phase::Prompt | Phase::QuickPoll => 0,
                 Phase::NoWorker | Phase::PassedOver(_) => second,
+                Phase::DeafButQuick => second % 5,
                 _ => second % POLL,
             };
             let run_s = match phase {
@@ -99,6 +102,21 @@ fn a_worker_that_stops_hearing_is_named_from_its_second_poll_until_it_hears_agai
     let verdict =
         play(false, &[(Phase::Prompt, 15), (Phase::Deaf, 60), (Phase::Prompt, 35)]).diagnosis(end());
     assert!(verdict.name == "healthy" && verdict.detail.ends_with("claimed within 1.0s"), "{verdict:?}");
+}
+
+#[test]
+fn a_lost_listener_beside_a_quick_poll_is_a_note_under_a_healthy_verdict() {
+    const NOTE: &str = "nobody answers wake-ups, so jobs wait about";
+    for seconds in 12..30 {
+        let app = play(false, &[(Phase::Prompt, 15), (Phase::DeafButQuick, seconds)]);
+        assert_eq!(app.diagnosis(end()).level, Level::Ok);
+        assert_shows(&app, (80, 24), &[NOTE]);
+    }
+    let has_always_polled = play(false, &[(Phase::DeafButQuick, 60)]);
+    let hears_again = play(false, &[(Phase::Prompt, 15), (Phase::DeafButQuick, 30), (Phase::Prompt, 25)]);
+    for app in [has_always_polled, hears_again] {
+        assert!(!text(&app, (80, 24)).contains("wake-ups"));
+    }
 }
 
 #[test]

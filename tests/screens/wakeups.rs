@@ -115,7 +115,7 @@ fn each_listener_has_a_row_with_its_reconnects_which_are_one_event() {
         }
         sample.clients.reconnects.clone_from(&reconnects);
         sample.clients.listeners =
-            vec![ListeningClient { worker: "app on web-1".to_owned(), sessions: 2, since: at }];
+            vec![ConnectedClient { worker: "app on web-1".to_owned(), sessions: 2, since: at }];
         let left_at = quiet(END - 30).taken_at;
         let left = Departure {
             worker: "app on web-2".to_owned(),
@@ -145,4 +145,23 @@ fn wake_ups_that_were_read_late_get_no_time() {
     app.time_wake_ups_from(now_at(END as f64 - 5.5));
     let shown = rows(&app, (80, 24), now_at(END as f64 - 3.0));
     assert_eq!(row(&shown, "│ wake-ups ").matches('↓').count(), 1, "{shown:#?}");
+}
+
+#[test]
+fn another_programs_listener_has_no_row() {
+    let mut app = connected(setup());
+    let mut sample = quiet(END);
+    sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+    let listener = |application: &str, channel: &str| pgwake::model::Session {
+        application: application.to_owned(),
+        query: Some(format!("LISTEN \"{channel}\"")),
+        marks: vec![pgwake::model::SessionMark::ProbableListener],
+        ..Default::default()
+    };
+    let sessions = vec![listener("PostgREST", "pgrst"), listener("mailer", "pgwake_work")];
+    sample.sessions = Reading::exact(sessions, sample.taken_at);
+    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
+    press(&mut app, Key::Char('6'));
+    let shown = rows(&app, (120, 36), end()).concat();
+    assert!(shown.contains("mailer") && !shown.contains("PostgREST"), "{shown}");
 }

@@ -33,7 +33,8 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
         };
         frame.has("╭ Events")
             && started.iter().all(|name| has_event(name, " started"))
-            && left.iter().all(|name| has_event(name, " left"))
+            // Of some workers, only the listener can be seen.
+            && left.iter().all(|name| has_event(name, " left") || has_event(name, " ended"))
     };
     let what = format!("the events say that {started:?} started, and that {left:?} left");
     shift.until(&what, |frame, _| are_events_right(frame)).await;

@@ -74,6 +74,7 @@ pub fn server() -> Server {
         asks_before: Vec::new(),
         is_guessed: false,
         is_channel_assumed: false,
+        possible_channels: None,
         name: name.into(),
         relation: format!("pgwake.{name}"),
         channel: Some(channel.into()),

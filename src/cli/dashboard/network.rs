@@ -16,7 +16,7 @@ use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::options::hints;
 use crate::cli::runtime::end_runtime;
 use crate::cli::screen::event_loop::SuspendRequest;
-use crate::cli::watch::{Start, Started, Waits};
+use crate::cli::watch::{Guesses, Start, Started, Waits};
 use crate::cli::worker_status::WorkerStatus;
 use crate::cli::{Failure, Options, first_contact, runtime};
 use crate::config;
@@ -43,7 +43,7 @@ pub(in crate::cli) struct Network {
     pub options: Option<Options>,
 }
 
-/// The first connection's sessions, and the tables that were recognized if there was no known queue.
+/// The first connection's sessions, and the tables that were recognized if pgwake has looked for any.
 struct Connected {
     watcher: Runner,
     profiles: watch::Sender<Vec<Profile>>,
@@ -101,7 +101,8 @@ async fn connect(
     waits: Waits,
     sink: Arc<dyn MessageSink>,
 ) -> Result<Connected, Failure> {
-    let start = Start { waits, guesses: network.options.is_some() };
+    let guesses = if network.options.is_some() { Guesses::BesideOwnTables } else { Guesses::Never };
+    let start = Start { waits, guesses };
     let connect = network.options.as_ref().map(|options| options.connect.clone()).unwrap_or_default();
     let Started { sampler, profiles, recognized } =
         start.connect(&connect, network.sampler.clone()).await?;

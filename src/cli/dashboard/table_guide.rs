@@ -154,11 +154,13 @@ impl TableGuide {
     async fn explain(&mut self, name: String) -> Result<TableEvent, Failure> {
         let (session, profiles) = (self.session().await?, self.profiles.borrow().clone());
         let open = queue::open_named(&session, &profiles, std::slice::from_ref(&name)).await?;
-        let profile = open.first().ok_or_else(|| Failure::failed("the table is gone"))?.profile();
+        let queue = open.first().ok_or_else(|| Failure::failed("the table is gone"))?;
+        let profile = queue.profile();
         // Read the table again, because it may have new words. Its answers are in the profile.
         let draft = Draft::of_profile(&session, profile).await?.filter(|_| profile.schema != "pgwake");
         if let Some(mut draft) = draft {
             self.draft(&name).into_iter().for_each(|earlier| draft.keep_reasons(earlier));
+            draft.possible_channels = queue.possible_channels().to_vec();
             self.keep(&name, name.clone(), draft);
         }
         let mut reading = TableReading {
@@ -235,7 +237,10 @@ impl TableGuide {
                 folder.join(file_name(draft.name()))
             }
         };
-        draft.fit_writes(&self.session().await?).await?;
+        let session = self.session().await?;
+        draft.confirm_assumptions(&session).await?;
+        draft.fit_writes(&session).await?;
+        drop(session);
         let (text, shown) = (draft.to_toml(), path.display().to_string());
         Profile::parse(&text, &shown)?;
         write_profile(&folder, &path, &text)

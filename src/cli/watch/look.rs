@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::start::{Start, Waits, prefer_table};
+use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::{Connect, Failure, Options, first_contact};
 use crate::diagnosis::{Level, QueueWatch, Watch};
@@ -36,12 +36,17 @@ impl Look {
     /// Connects, and reads all figures. Falls back on guessed tables.
     pub(in crate::cli) async fn in_full(options: &Options, waits: Waits) -> Result<Self, Failure> {
         let setup = Setup { is_for_list: true, ..options.watch_setup()? };
-        Self::read_all(options, connect(options, setup, waits).await?).await
+        Self::read_all(
+            options,
+            connect(options, setup, Start { waits, guesses: Guesses::WithoutQueue }).await?,
+        )
+        .await
     }
 
     /// Like [`Look::in_full`], but chooses and reads its queues as `check` does.
     pub(super) async fn for_status(options: &Options, waits: Waits) -> Result<Self, Failure> {
-        let sampler = connect(options, options.watch_setup()?, waits).await?;
+        let start = Start { waits, guesses: Guesses::BesideOwnTables };
+        let sampler = connect(options, options.watch_setup()?, start).await?;
         Self::read_all(options, prefer_table(sampler).await).await
     }
 
@@ -67,8 +72,9 @@ impl Look {
         let mut setup = options.watch_setup()?;
         setup.sampling.be_patient();
         setup.is_for_list = true;
-        let mut started =
-            Start { waits: Waits::Never, guesses: true }.connect(&options.connect, setup).await?;
+        let mut started = Start { waits: Waits::Never, guesses: Guesses::WithoutQueue }
+            .connect(&options.connect, setup)
+            .await?;
         started.sampler.read_whole_past();
         let mut look = Self::new(started.sampler, State::logging(options.settings()));
         look.until_known(Depth::All, None).await?;
@@ -135,8 +141,7 @@ impl Look {
     }
 }
 
-async fn connect(options: &Options, setup: Setup, waits: Waits) -> Result<Sampler, Failure> {
-    let start = Start { waits, guesses: true };
+async fn connect(options: &Options, setup: Setup, start: Start) -> Result<Sampler, Failure> {
     Ok(Box::pin(start.connect(&options.connect, setup)).await?.sampler)
 }
 

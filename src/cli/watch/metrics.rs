@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::look::Look;
-use super::start::{Start, Waits, prefer_table};
+use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
 use crate::cli::options::settings;
@@ -113,7 +113,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome
     }
     let sample = async || {
         let started =
-            Start { waits: Waits::Always, guesses: false }.connect(connect, setup.clone()).await?;
+            Start { waits: Waits::Always, guesses: Guesses::Never }.connect(connect, setup.clone()).await?;
         Runner::start(prefer_table(started.sampler).await, state.clone()).run_unsteered().await;
         Ok(())
     };

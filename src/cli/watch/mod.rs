@@ -8,5 +8,5 @@ mod state;
 pub(super) mod status;
 
 pub(super) use look::Look;
-pub(super) use start::{Start, Started, Waits};
+pub(super) use start::{Guesses, Start, Started, Waits};
 pub(super) use state::State;

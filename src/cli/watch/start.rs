@@ -24,18 +24,26 @@ pub(in crate::cli) enum Waits {
     Always,
 }
 
+/// When tables that look like queues are watched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Guesses {
+    Never,
+    WithoutQueue,
+    /// Also beside queues that the application made itself. A profile for one of its tables doesn't hide the others.
+    BesideOwnTables,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(in crate::cli) struct Start {
     pub waits: Waits,
-    /// Whether tables that look like queues are watched if there is no known queue.
-    pub guesses: bool,
+    pub guesses: Guesses,
 }
 
 pub(in crate::cli) struct Started {
     pub sampler: Sampler,
     /// Replaces the profiles of the running watch.
     pub profiles: watch::Sender<Vec<Profile>>,
-    /// The tables that were recognized, if there was no known queue.
+    /// The tables that were recognized, if pgwake has looked for any.
     pub recognized: Option<Vec<Draft>>,
 }
 
@@ -53,12 +61,22 @@ impl Start {
         loop {
             let failure = match Box::pin(open_sampler(&setup)).await {
                 Ok(mut sampler) => {
+                    if self.guesses == Guesses::BesideOwnTables && recognized.is_none() {
+                        let known = setup.profiles.len();
+                        recognized =
+                            Box::pin(first_contact::add_guesses_beside(connect, &mut setup, &sampler))
+                                .await;
+                        if setup.profiles.len() > known {
+                            profiles.send_replace(setup.profiles.clone());
+                            continue;
+                        }
+                    }
                     sampler.revise_guesses_in(profiles.clone());
                     return Ok(Started { sampler, profiles, recognized });
                 }
                 Err(failure) => failure,
             };
-            if self.guesses && recognized.is_none() && failure.may_guess {
+            if self.guesses != Guesses::Never && recognized.is_none() && failure.may_guess {
                 recognized =
                     Some(Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?.drafts);
                 profiles.send_replace(setup.profiles.clone());

@@ -11,7 +11,9 @@ use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::diagnosis::state::jobs::forecast::{empty_in_s, forecast};
 use crate::diagnosis::state::jobs::rare::RareJobs;
-use crate::diagnosis::state::wake_ups::missing_link::{about_wake_ups, do_wake_ups_work};
+use crate::diagnosis::state::wake_ups::missing_link::{
+    about_lost_wake_ups, about_wake_ups, do_wake_ups_work,
+};
 use crate::diagnosis::views::shown_facts::first_facts;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S, WORKED_OFF_WITHIN_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Reading, Sample, Trouble};
@@ -96,6 +98,14 @@ pub(super) fn diagnose(
         if otherwise.level == Level::Unknown {
             found = otherwise;
         }
+    }
+    // A problem about the waiting jobs says why they wait.
+    if !ranked
+        .iter()
+        .any(|(finding, judged)| finding.is_about_waiting_jobs() && judged.verdict == Verdict::Bad)
+        && let Some(note) = about_lost_wake_ups(facts)
+    {
+        found.notes.insert(0, note);
     }
     if let Some(assumption) = &health.assumptions {
         found.detail += &format!(" · {assumption}");

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::records::evidence::{BlockingSession, Runs, Stall};
+use crate::diagnosis::records::evidence::{BlockingSession, FirstFailures, Runs, Stall};
 use crate::diagnosis::records::record::{Wait, WorkRecord};
 
 /// Fewer jobs of one type are no flood.
@@ -41,6 +41,7 @@ pub(in crate::diagnosis) enum Blame {
         why: String,
     },
     Problem(OtherProblem),
+    FailedFirst(FirstFailures),
     InSlots(InSlots),
     Queue {
         /// Known if the workers say which queues they serve.

@@ -25,11 +25,12 @@ use crate::diagnosis::records::record::{Records, Wait, WorkRecord};
 /// A table may have hundreds of named queues.
 const MOST_QUEUES: usize = 10;
 
-const CULPRITS: [fn(Line<'_>) -> Option<Blame>; 17] = [
+const CULPRITS: [fn(Line<'_>) -> Option<Blame>; 18] = [
     |line| line.records.obstacles.session.map(Blame::Session),
     one_job,
     |line| Some(Blame::Workers { why: line.records.obstacles.why_workers_are_gone.clone()? }),
     |line| problem(OtherProblem::Failures, problems::failures(line)),
+    problems::failed_first,
     |line| problem(OtherProblem::BlockedJobs, line.records.obstacles.are_late_jobs_held_back),
     |line| problem(OtherProblem::AbandonedLeases, problems::abandoned_leases(line)),
     |line| problem(OtherProblem::OverdueJobs, problems::overdue_jobs(line)),

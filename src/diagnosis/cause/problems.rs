@@ -1,14 +1,18 @@
 //! The rows for another problem that keeps these jobs waiting. Each has a finding of its own.
 
+use super::answer::Blame;
 use super::line::Line;
 use super::types::is_passed_over;
 use crate::diagnosis::harm::Weight;
-use crate::diagnosis::records::evidence::Runs;
+use crate::diagnosis::records::evidence::{FirstFailures, Runs};
 use crate::diagnosis::records::record::{Wait, WorkRecord};
 use crate::model::constants::{MANY_STUCK, STOPPED_AFTER_S};
 
 /// Work has stopped because the jobs fail, or the late jobs are those that fail again and again.
 pub(super) fn failures(line: Line<'_>) -> bool {
+    if let Some(first) = first_failures(line) {
+        return first.are_tried && do_failures_go_on(line);
+    }
     if line.has_stopped() {
         return do_failures_go_on(line);
     }
@@ -18,6 +22,16 @@ pub(super) fn failures(line: Line<'_>) -> bool {
                 .any(|it| it.job_type.is_none() || it.job_type == wait.job_type)
     };
     line.is_late() && line.late().all(keeps_failing)
+}
+
+/// The first jobs have failed. They're too few for an alert of their own, or their worker may have died since.
+pub(super) fn failed_first(line: Line<'_>) -> Option<Blame> {
+    first_failures(line).cloned().map(Blame::FailedFirst)
+}
+
+fn first_failures(line: Line<'_>) -> Option<&FirstFailures> {
+    let is_their_line = line.record.named_queue.is_none() && line.is_late();
+    line.records.obstacles.failed_first.as_ref().filter(|_| is_their_line)
 }
 
 pub(super) fn do_failures_go_on(line: Line<'_>) -> bool {

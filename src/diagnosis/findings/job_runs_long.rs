@@ -3,6 +3,7 @@
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::leases::next_step::about_idle_holder;
+use crate::diagnosis::leases::rescue::Takeover;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
@@ -83,6 +84,10 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     }
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
     let mut evidence = describe(facts, lease, run);
+    if let Some(takeover) = Takeover::of(facts, &stuck) {
+        judged.case.ripe_in_s.take_if(|ripe_in_s| takeover.in_s < *ripe_in_s as f64);
+        evidence.insert(usize::from(!takeover.is_soon()), takeover.describe());
+    }
     evidence.push(words::describe_job(lease) + &others);
     evidence.extend(restart_advice(facts, &stuck).filter(|_| is_ripe));
     let detail = evidence.join(" · ");
@@ -113,7 +118,8 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     let leases = uncompared_runs(facts);
     let lease = *leases.first()?;
     let status = facts.roster().of_lease(lease);
-    let mut evidence = Vec::new();
+    let mut evidence =
+        Vec::from_iter(Takeover::of(facts, &leases).filter(|it| it.is_soon()).map(Takeover::describe));
     if let Some(why) = facts.about_doubt(&lease.holder, status) {
         evidence.extend([about_worker_in_doubt(facts, lease, status), why]);
     } else if status.evidence != WorkerEvidence::Heartbeat {

@@ -1,9 +1,10 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::state::workers::presence::{Presence, presence};
 use crate::diagnosis::words::with_job;
 use crate::model::{Quality, Rescuer, Sample};
 use crate::text::{ago, counted};
@@ -44,6 +45,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         facts.rescuer() == Some(Rescuer::Maintenance) && overdue <= facts.shortest_patience(None);
     if first.is_none() || *expired == 0 || is_by_claim && is_claimed_soon || is_freed_soon {
         return Judged::good(figure);
+    }
+    if facts.is_expiry_a_consequence() && !matches!(presence(facts), Presence::Gone { .. }) {
+        return Judged { verdict: Verdict::Near, ..Judged::good(figure) };
     }
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
     if !is_by_claim {

@@ -1,7 +1,7 @@
 //! A listening session has a transaction open, so the notification queue can't shrink.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::state::wake_ups::listeners;
+use crate::diagnosis::rule::queue_holders;
 use crate::model::{Session, SessionMark};
 use crate::text::age;
 
@@ -38,13 +38,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     let p99 = rank.checked_sub(1).and_then(|at| listeners.get(at)).copied().filter(|s| open(s) > 0.0);
     let judged = Judged::above(&reading.map(|_| p99.map(open)), facts.limits.listener_transaction_s, age);
     if judged.verdict != Verdict::Bad
-        && let Some((s, open)) = listeners::suspect(facts)
+        && let Some((suspects, open_s)) = queue_holders::suspects(facts)
     {
-        let open = age(open);
-        return Judged::bad(open.clone()).blaming([Culprit::Session(s.pid)]).because(format!(
-            "pid {} ({}) has had a transaction open for {open}, and may be a listener · notifications pile up",
-            s.pid, s.application
-        ));
+        let evidence = format!("{} · notifications pile up", suspects.evidence());
+        return Judged::bad(age(open_s)).blaming(suspects.culprits).because(evidence);
     }
     match p99 {
         Some(s) => judged.blaming([Culprit::Session(s.pid)]).because(format!(

@@ -1,6 +1,7 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::records::evidence::{Stall, StallKind};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{NextStep, Summary};
@@ -41,6 +42,13 @@ fn judge(facts: Facts<'_>) -> Judged {
     let (workers, pause) = (super::about_other_workers(facts), about_usual_pause(facts));
     let mut detail =
         format!("none has started for {}{unheard} · {}{workers}{pause}", age(seconds), facts.waiting());
+    if facts.is_expiry_a_consequence() {
+        let leases = facts
+            .sample
+            .quality_of_leases()
+            .counted(facts.expired_leases().count() as u64, "expired lease");
+        detail += &format!(" · {leases}");
+    }
     let has_beaten = has_heartbeat_in(facts, still) && facts.about_missing_workers().is_none();
     let mut title = has_beaten.then_some("workers are alive, but take no job");
     if let Some(refusals) = about_refused_claims(facts, still) {
@@ -57,7 +65,13 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 /// A hand-written table never proves that its workers are gone.
 fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
-    let has_worker = facts.has_active_worker() || facts.has_worker_session();
+    // A worker that hangs may still finish the jobs whose leases have expired, and a drain would take those first.
+    let may_hang = facts.is_expiry_a_consequence() && facts.about_missing_workers().is_none();
+    let has_worker = facts.has_active_worker() || facts.has_worker_session() || may_hang;
+    if facts.causes().first().is_some_and(|cause| matches!(cause.blame, Blame::FailedFirst(_))) {
+        row.step = Some(NextStep::Do("check that error, then the workers".to_owned()));
+        return vec![row.without(Remedy::StartWorker)];
+    }
     // A release doesn't free the slots of workers that hang. But a restart doesn't help if the server refuses their claims.
     if facts.standstill().is_none_or(|still| about_refused_claims(facts, still).is_none()) {
         // These words also fit workers that have left, so they needn't change when pgwake learns of that.

@@ -1,7 +1,7 @@
 //! The server's notification queue is filling up. When it's full, no commit with a wake-up succeeds.
 
-use super::{Culprit, Facts, Judged, figures, finding};
-use crate::diagnosis::state::wake_ups::listeners::{queue_holder, queue_holder_pid};
+use super::{Facts, Judged, figures, finding};
+use crate::diagnosis::rule::queue_holders::with_holders;
 use crate::text::{age, percent};
 
 finding! {
@@ -32,8 +32,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         (_, Some(left)) => format!("full in {}, then producers can't commit", age(left)),
         _ => "when it's full, producers can't commit".to_owned(),
     };
-    let figure = judged.figure.clone();
+    let mut judged = with_holders(facts, judged);
+    judged.detail += &format!(" · {end}");
     judged
-        .blaming(queue_holder_pid(facts).map(Culprit::Session))
-        .because(format!("{figure} in use{} · {end}", queue_holder(facts)))
 }

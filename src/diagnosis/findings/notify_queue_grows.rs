@@ -1,7 +1,7 @@
 //! The server's notification queue doesn't empty.
 
-use super::{Culprit, Facts, Judged, figures, finding};
-use crate::diagnosis::state::wake_ups::listeners::{queue_holder, queue_holder_pid};
+use super::{Facts, Judged, figures, finding};
+use crate::diagnosis::rule::queue_holders::with_holders;
 use crate::text::percent;
 
 finding! {
@@ -27,8 +27,5 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = Judged::reaches(&facts.sample.vitals.queue_usage, facts.limits.queue_usage_warn, percent);
-    let figure = judged.figure.clone();
-    judged
-        .blaming(queue_holder_pid(facts).map(Culprit::Session))
-        .because(format!("{figure} in use{}", queue_holder(facts)))
+    with_holders(facts, judged)
 }

@@ -1,5 +1,6 @@
 //! What a person can do about stuck jobs whose worker isn't known to be gone.
 
+use super::rescue::Takeover;
 use super::restart::restart_advice;
 use crate::diagnosis::rule::summary::NextStep;
 use crate::diagnosis::state::facts::Facts;
@@ -17,8 +18,13 @@ pub(super) fn for_stuck(facts: Facts<'_>, leases: &[&Lease]) -> NextStep {
     if let Some(advice) = restart_advice(facts, leases) {
         return NextStep::Do(advice);
     }
+    if Takeover::of(facts, leases).is_some_and(Takeover::is_soon) {
+        let lease = if leases.len() == 1 { "its lease" } else { "their leases" };
+        return NextStep::Do(format!("wait for {lease} to end"));
+    }
     let roster = facts.roster();
-    let has_one_worker = leases.iter().all(|lease| lease.holder == leases[0].holder);
+    let is_of_first = |lease: &&Lease| lease.holder == leases[0].holder && Holder::is_name(&lease.holder);
+    let has_one_worker = leases.len() == 1 || leases.iter().all(is_of_first);
     let may_be_gone = leases.iter().any(|lease| roster.of_lease(lease).is_in_doubt());
     let do_all_claim = leases.iter().all(|lease| roster.of_lease(lease).evidence == WorkerEvidence::Claim);
     let does_all_work_stand = facts.waits().latest.is_late()
@@ -26,8 +32,10 @@ pub(super) fn for_stuck(facts: Facts<'_>, leases: &[&Lease]) -> NextStep {
         && !leases.iter().any(|lease| does_another_work(facts, lease));
     match (may_be_gone || !do_all_claim && !does_all_work_stand, has_one_worker) {
         (true, _) => NextStep::ReleaseIfGone { has_one_worker },
-        (false, true) => NextStep::Do("restart its worker".to_owned()),
-        (false, false) => NextStep::restart_workers(),
+        (false, true) if Holder::is_name(&leases[0].holder) => {
+            NextStep::Do("restart its worker".to_owned())
+        }
+        (false, _) => NextStep::restart_workers(),
     }
 }
 

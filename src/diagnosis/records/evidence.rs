@@ -83,6 +83,17 @@ pub(crate) struct Obstacles {
     /// Whether jobs run or keep starting, and none has finished for as long as one may wait.
     pub do_jobs_only_start: bool,
     pub stall: Option<Stall>,
+    pub failed_first: Option<FirstFailures>,
+}
+
+/// No job succeeds, and the first ones in line have failed.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct FirstFailures {
+    pub jobs: u64,
+    pub quality: Quality,
+    pub error: Option<String>,
+    /// Whether one has failed just now. If not, nothing shows whether they're still tried.
+    pub are_tried: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]

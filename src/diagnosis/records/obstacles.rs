@@ -1,14 +1,15 @@
 //! What may keep any job of the table waiting, and has its work come to a stop?
 
-use super::evidence::{BlockingSession, Obstacles, Stall, StallKind};
+use super::evidence::{BlockingSession, FirstFailures, Obstacles, Stall, StallKind};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::failures::usual_error;
 use crate::diagnosis::state::jobs::row_locks::hung_relay;
 use crate::diagnosis::state::jobs::standstill::unusual_pause;
 use crate::diagnosis::state::limits::{is_expected_run, shortest_long_run};
 use crate::diagnosis::state::workers::presence::why_probably_no_worker;
 use crate::diagnosis::state::workers::records::{is_none_ready_to_claim, why_probably_unserved};
-use crate::model::Lease;
 use crate::model::constants::MANY_HELD;
+use crate::model::{Lease, Quality};
 
 pub(super) fn find(facts: Facts<'_>) -> Obstacles {
     let (activity, waits) = (&facts.sample.activity, facts.waits());
@@ -28,6 +29,12 @@ pub(super) fn find(facts: Facts<'_>) -> Obstacles {
         is_first_overtaken: activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken),
         do_jobs_only_start: do_jobs_only_start(facts, limit_s),
         stall: if facts.at_work() > Some(0) { without_end(facts) } else { without_start(facts) },
+        failed_first: facts.failed_first().map(|failed| FirstFailures {
+            jobs: failed.jobs,
+            quality: Quality::of_list(failed.more),
+            error: usual_error(facts, None),
+            are_tried: facts.are_tried(failed),
+        }),
     }
 }
 

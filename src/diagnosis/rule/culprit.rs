@@ -15,6 +15,8 @@ pub(crate) enum Culprit {
         error: Option<String>,
     },
     Session(i32),
+    /// A session that fits, although nothing proves that it's the one.
+    Suspect(i32),
     /// A prepared transaction, slot or standby, by its name.
     Blocker(VacuumBlockerKind, String),
 }

@@ -11,6 +11,7 @@ pub mod figures;
 pub(super) mod finding;
 pub(super) mod kind;
 pub(super) mod policy;
+pub(super) mod queue_holders;
 pub(super) mod range;
 pub(super) mod remedy;
 pub(super) mod since;

@@ -211,6 +211,12 @@ impl Summary {
         }
     }
 
+    /// The pids of the sessions that fit, if nothing shows which is the culprit.
+    pub(crate) fn suspects(&self) -> Vec<i32> {
+        let pid = |culprit: &Culprit| if let Culprit::Suspect(pid) = culprit { Some(*pid) } else { None };
+        self.culprits.iter().filter_map(pid).collect()
+    }
+
     pub(crate) fn cause(&self) -> Option<&String> {
         self.set.as_ref()?.cause.as_ref()
     }

@@ -42,6 +42,8 @@ pub enum Curve {
     Held,
     /// The share of claims that got a job. 0 while there are none.
     ClaimSuccess,
+    /// The share of the server's notification queue that's in use.
+    NotifyQueue,
 }
 
 /// The figures of one sample. A figure without a current reading is `None`.
@@ -51,7 +53,7 @@ struct Point {
     at: Duration,
     /// How long this point stays valid if no newer point follows.
     lasts: Duration,
-    values: [Option<f64>; 11],
+    values: [Option<f64>; 12],
     /// The difference of two estimates says nothing about growth.
     is_ready_exact: bool,
     /// Whether the samples just before had jobs and no wake-up. A lone wake-up, such as a health check, doesn't end that.
@@ -273,6 +275,7 @@ impl Series {
                 claims.new_leases,
                 sample.shown_running().current().map(|jobs| *jobs as f64),
                 claim_success.map(|share| share.unwrap_or(0.0)),
+                sample.vitals.queue_usage.current().copied(),
             ],
             is_ready_exact: sample.counts.ready.exact_value().is_some(),
         };
@@ -317,7 +320,8 @@ impl Series {
             let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
             if !known.is_empty() {
                 let largest = known.iter().copied().fold(f64::MIN, f64::max);
-                let is_bad = matches!(curve, Curve::OldestReady | Curve::Ready | Curve::Held);
+                let is_bad =
+                    matches!(curve, Curve::OldestReady | Curve::Ready | Curve::Held | Curve::NotifyQueue);
                 return if is_bad { Some(largest) } else { mean(&known) };
             }
             let before = self.points.get(first.checked_sub(1)?)?;

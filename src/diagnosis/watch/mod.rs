@@ -21,7 +21,7 @@ use crate::model::{
 pub use queue::QueueWatch;
 use queue::Rules;
 use reconnects::Connection;
-pub(crate) use reconnects::{ReconnectOf, Reconnects};
+pub(crate) use reconnects::Reconnects;
 pub(crate) use totals::WorkerTotals;
 
 /// `V` is what a view keeps beside each queue, only to draw it.

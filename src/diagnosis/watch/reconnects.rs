@@ -76,6 +76,14 @@ impl Reconnects {
         self.recent.iter().map(|one| one.at).max()
     }
 
+    /// The newest reconnects of workers. The screen counts no others.
+    pub(crate) fn recent_of_workers(&self) -> impl DoubleEndedIterator<Item = (&Reconnect, &Reconnected)> {
+        self.recent.iter().filter_map(|one| match &one.of {
+            ReconnectOf::Worker(event) => Some((one, event)),
+            ReconnectOf::Server | ReconnectOf::Pgwake => None,
+        })
+    }
+
     pub(crate) fn forget_after(&mut self, mono: Duration) {
         while self.recent.back().is_some_and(|last| last.noticed > mono) {
             self.remove(self.recent.len() - 1);

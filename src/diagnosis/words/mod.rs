@@ -11,6 +11,7 @@
 pub(in crate::diagnosis) mod backlog;
 
 use crate::diagnosis::cause::answer::{Blame, Cause, InSlots};
+use crate::diagnosis::records::evidence::FirstFailures;
 use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::Judged;
@@ -64,6 +65,7 @@ fn title(cause: &Cause) -> Option<&'static str> {
         Blame::Queue { why_unserved: Some(_), .. } => Some("no worker serves one queue"),
         Blame::Queue { why_unserved: None, .. } => Some("one queue stands still"),
         Blame::PassedOver { .. } => Some("one type of job waits"),
+        Blame::FailedFirst(_) => Some("no job succeeds"),
         Blame::OnlyStarts => Some("running, but nothing finishes"),
         _ => None,
     }
@@ -73,6 +75,7 @@ fn title(cause: &Cause) -> Option<&'static str> {
 fn sentence(cause: &Cause) -> Vec<String> {
     match &cause.blame {
         Blame::Workers { why } => vec![why.clone()],
+        Blame::FailedFirst(first) => vec![describe_first_failures(first)],
         Blame::InSlots(found) => vec![describe_slots(found)],
         Blame::Queue { why_unserved, older_work } => {
             let name = describe_queue(cause.record.queue_name());
@@ -153,6 +156,20 @@ fn jobs_wait<'a>(waits: impl IntoIterator<Item = &'a Wait>, job_type: &str) -> S
     }
     let kind = if job_type.is_empty() { String::new() } else { format!("{job_type} ") };
     format!("{} {kind}{}", quality.count(jobs), if jobs == 1 { "job waits" } else { "jobs wait" })
+}
+
+/// One fact, because a broker that's down and a relay that has died leave the same rows.
+fn describe_first_failures(first: &FirstFailures) -> String {
+    let (jobs, keep, they_are) = match first.jobs {
+        1 => ("job".to_owned(), "keeps", "it's"),
+        jobs => (format!("{} jobs", first.quality.count(jobs)), "keep", "they're"),
+    };
+    let error =
+        first.error.as_ref().map_or_else(String::new, |error| format!(": {}", error.trim_end_matches('.')));
+    if first.are_tried {
+        return format!("the first {jobs} {keep} failing{error}");
+    }
+    format!("the first {jobs} failed{error}. pgwake can't tell whether {they_are} still tried")
 }
 
 /// `report holds 5 of 6 leases, for up to 94s, usually 3.5s`.

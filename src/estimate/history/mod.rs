@@ -12,6 +12,7 @@
 //! | file | sums up |
 //! |---|---|
 //! | `jobs` | each job once, and whether the successes of its time are known |
+//! | `failed_first` | the first jobs in line, if they have failed |
 //! | `held_failures` | the rows that fail and keep their lease |
 //! | `recent` | rates, the last minute, and usual waits and runs |
 //! | `shares` | the share of failures, where successes are known |
@@ -21,6 +22,7 @@
 //!
 //! A watch leaves out the attempts that releases have ended (`releases`).
 
+mod failed_first;
 mod held_failures;
 mod hour;
 mod in_a_row;

@@ -6,7 +6,7 @@ use super::surge::weigh_surges;
 use super::{History, NEWEST, time};
 use crate::estimate::account::{RecordedRate, Vanished};
 use crate::estimate::times::seconds_before;
-use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Served, Trouble};
+use crate::model::{Attempts, ByType, FailedFirst, LastJobs, Reading, Sample, Served, Trouble};
 use crate::queue::{End, Ends, EndsOfType, timings};
 
 #[derive(Default)]
@@ -131,6 +131,16 @@ impl Sums {
         let is_new =
             move |end: &&End| self.history.as_ref().is_some_and(|it| it.ago_s(time(end)) <= within_s);
         of.logged.iter().take_while(is_new).filter(|end| !end.has_failed())
+    }
+
+    /// `sample` has its line. `first_id` is that of the first ready job.
+    pub(in crate::estimate) fn failed_first(
+        &self,
+        sample: &Sample,
+        first_id: Option<&str>,
+    ) -> Option<FailedFirst> {
+        let history = self.history.as_ref().filter(|_| self.attempts.is_current())?;
+        history.failed_first(sample, first_id.and_then(|id| id.parse().ok()))
     }
 
     /// `sample` has everything else.

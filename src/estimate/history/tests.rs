@@ -401,3 +401,37 @@ fn a_named_queue_has_a_share_although_none_of_its_types_has_enough_failures() {
     assert!(last.types.is_empty() && last.all.lasting.is_some_and(|share| !share.reaches(0.9, 20)));
     assert!(last.named_queues["hooks"].lasting.is_some_and(|share| share.reaches(0.9, 20)));
 }
+
+/// The first ready job is 100 s old. Jobs of these ages have failed, at a time that the table doesn't have.
+fn failed_first(ages_s: &[f64], later_attempts: i64) -> Option<crate::model::FailedFirst> {
+    let read_with = |attempts, now| {
+        let mut read = read(&[], now, ROWS, None);
+        read.record.is_hand_written = true;
+        for (job, age_s) in (0..).zip(ages_s) {
+            let due = Some(NOW - age_s);
+            read.types[0].retried.push(End {
+                job,
+                outcome: Outcome::WaitsForRetry,
+                due,
+                attempts,
+                ..End::default()
+            });
+        }
+        read
+    };
+    let history = History::new(read_with(1, NOW - 5.0)).with(read_with(later_attempts, NOW));
+    let now = DateTime::from_timestamp(NOW as i64, 0).unwrap();
+    let mut sample = Sample::empty("jobs", now);
+    sample.vitals.oldest_ready = crate::model::Reading::exact(Some(100.0), now);
+    history.failed_first(&sample, None)
+}
+
+#[test]
+fn failures_are_at_the_front_only_if_the_first_job_is_among_them_and_none_was_moved_back() {
+    let undated = failed_first(&[100.0, 90.0, 80.0], 1).unwrap();
+    assert_eq!((undated.jobs, undated.failed_within_s, undated.is_dated), (3, Some(80.0), false));
+    let rising = failed_first(&[100.0, 90.0, 80.0], 2).unwrap();
+    assert_eq!((rising.failed_within_s, rising.is_dated), (Some(0.0), true));
+    assert_eq!(failed_first(&[90.0, 80.0], 1), None);
+    assert_eq!(failed_first(&[130.0, 100.0], 1), None);
+}

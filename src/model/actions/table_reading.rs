@@ -47,6 +47,9 @@ pub struct ReadingLine {
     /// The evidence.
     pub why: String,
     pub counts: Option<Counted>,
+    /// Set if the evidence is that this state has no rows. The counts are newer, and may refute it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub assumes_none_in: Option<JobState>,
     pub is_unclear: bool,
     pub question: Option<Question>,
 }

@@ -5,7 +5,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::model::samples::watched::{Slowed, UnheardJob};
+use crate::model::samples::watched::{FailedFirst, Slowed, UnheardJob};
 use crate::model::{LastJobs, Lease, OtherStates, Quality, Reading, Successes, Trouble};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
@@ -63,6 +63,8 @@ pub struct Activity {
     /// `None` if the age of the oldest ready job says it all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub line: Option<Line>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed_first: Option<FailedFirst>,
     /// The reads that gave no answer, other than those of the attempts and the schedules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missed: Vec<crate::model::MissedRead>,

@@ -15,6 +15,8 @@ pub(crate) enum RosterChange {
     /// A session has begun that listens or claims.
     SessionBegan,
     SessionEnded,
+    /// Its worker may go on without it.
+    ListenerEnded,
     /// Its session had no application name, so nothing says which worker it was.
     NamelessSessionEnded,
     /// The session showed only its transactions, so it may be another program's.
@@ -69,6 +71,8 @@ pub(super) fn of_sessions(
         if known.iter().all(|ended| ended.departure != *departure) {
             let change = if departure.uncertain {
                 RosterChange::UnclearSessionEnded
+            } else if departure.only_listened {
+                RosterChange::ListenerEnded
             } else if departure.application.is_empty() {
                 RosterChange::NamelessSessionEnded
             } else {

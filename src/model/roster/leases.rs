@@ -173,7 +173,7 @@ impl Roster {
     fn session_end_after(&self, last_sign: Option<DateTime<Utc>>, holder: &str) -> Option<DateTime<Utc>> {
         let last_claim =
             self.find(holder).and_then(|worker| worker.last_claim).filter(|_| Holder::is_name(holder));
-        for ended in self.ended_sessions.iter().rev() {
+        for ended in self.ends_of_workers().rev() {
             let departure = &ended.departure;
             if last_sign > Some(departure.at) {
                 break;

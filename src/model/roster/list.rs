@@ -40,6 +40,11 @@ pub(crate) struct Roster {
 }
 
 impl Roster {
+    /// A listener that has ended says nothing against a worker that's still connected.
+    pub(super) fn ends_of_workers(&self) -> impl DoubleEndedIterator<Item = &EndedSession> {
+        self.ended_sessions.iter().filter(|ended| !ended.departure.is_still_connected)
+    }
+
     fn named(&self, name: &str) -> impl Iterator<Item = &RosterEntry> {
         self.places.get(name).into_iter().flatten().map(|place| &self.workers[*place])
     }
@@ -104,7 +109,7 @@ impl Roster {
         if own.state() == WorkerState::Gone || own.evidence == WorkerEvidence::Unread {
             return own;
         }
-        let ended = self.ended_sessions.iter().rfind(|ended| ended.departure.application == worker.name);
+        let ended = self.ends_of_workers().rfind(|ended| ended.departure.application == worker.name);
         if let Some(ended) =
             ended.filter(|ended| !ended.is_back && worker.last_sign() <= Some(ended.departure.at))
         {

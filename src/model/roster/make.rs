@@ -48,7 +48,7 @@ impl Roster {
         }
         let renewals = leases.iter().filter_map(|lease| last_renewal(&sample.ways, lease));
         let last_heartbeat = roster.alive().filter_map(RosterEntry::last_heartbeat).chain(renewals).max();
-        roster.all_left_at = sessions::all_left_at(sample, last_heartbeat);
+        roster.all_left_at = sessions::all_left_at(sample, &roster.ended_sessions, last_heartbeat);
         roster.judge(leases);
 
         let before = members::by_key(&self.workers);

@@ -9,6 +9,8 @@ use crate::model::{Departure, Sample};
 
 const KEPT_FOR: TimeDelta = TimeDelta::hours(1);
 const MOST: usize = 100;
+/// Two reads of the sessions may notice one end this far apart.
+const NOTICED_WITHIN: TimeDelta = TimeDelta::seconds(12);
 
 #[derive(Clone, Debug)]
 pub(super) struct EndedSession {
@@ -40,9 +42,19 @@ pub(super) fn ended(before: &[EndedSession], sample: &Sample) -> Vec<EndedSessio
 }
 
 /// When the last of the workers' sessions ended, unless something has shown a worker since.
-pub(super) fn all_left_at(sample: &Sample, last_heartbeat: Option<DateTime<Utc>>) -> Option<DateTime<Utc>> {
+pub(super) fn all_left_at(
+    sample: &Sample,
+    ended: &[EndedSession],
+    last_heartbeat: Option<DateTime<Utc>>,
+) -> Option<DateTime<Utc>> {
     let sessions = sample.activity.sessions.current()?;
     let left_at = sessions.all_left_at?;
+    let was_only_listener = ended.last().is_some_and(|EndedSession { departure, .. }| {
+        departure.is_still_connected && left_at - departure.at <= NOTICED_WITHIN
+    });
+    if was_only_listener {
+        return None;
+    }
     let last_job = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
     let has_later_sign =
         last_job.max(last_heartbeat).is_some_and(|at| (at - left_at).as_seconds_f64() > PICK_UP_S);
@@ -53,7 +65,8 @@ pub(super) fn all_left_at(sample: &Sample, last_heartbeat: Option<DateTime<Utc>>
 impl Sample {
     /// The last end of a worker's session that this sample has, even if its client is back.
     pub(crate) fn last_session_end(&self) -> Option<DateTime<Utc>> {
-        let departures = self.clients.departures.iter().map(|event| event.at);
+        let departures = self.clients.departures.iter().filter(|event| !event.is_still_connected);
+        let departures = departures.map(|event| event.at);
         let reconnects = self.clients.reconnects.iter().map(|event| event.at);
         let all_left_at = self.activity.sessions.current().and_then(|sessions| sessions.all_left_at);
         departures.chain(reconnects).chain(all_left_at).max()

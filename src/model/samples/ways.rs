@@ -168,6 +168,9 @@ pub struct Unrecorded {
     pub times: bool,
     pub failed_jobs: bool,
     pub scheduled_jobs: bool,
+    /// The workers that hold the leases.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub holders: bool,
 }
 
 impl Unrecorded {

@@ -57,6 +57,9 @@ pub struct QueueFacts {
     /// Whether the channel is only a default, which nothing shows to be in use.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_channel_assumed: bool,
+    /// Set while pgwake looks for the channel: those in use that may be it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub possible_channels: Option<Vec<String>>,
 }
 
 /// How pgwake's worker gets on with a table.

@@ -45,12 +45,18 @@ pub struct Departure {
     /// The session was seen to listen for this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub listened: bool,
+    /// No session of the client ended with it that may have claimed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_listened: bool,
+    /// The client has kept such a session, so its worker hasn't left.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_still_connected: bool,
 }
 
-/// The sessions with one application and address that listen for a queue.
+/// Some sessions with one application and address.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct ListeningClient {
+pub struct ConnectedClient {
     /// Its application and address.
     pub worker: String,
     pub sessions: u64,
@@ -167,7 +173,10 @@ pub struct Clients {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub arrivals: Vec<Arrival>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub listeners: Vec<ListeningClient>,
+    pub listeners: Vec<ConnectedClient>,
+    /// The clients that were seen to claim or to listen.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub working: Vec<ConnectedClient>,
     /// Whether pgwake sees all sessions, and none was seen to listen for this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_listener: bool,

@@ -1,8 +1,8 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
 use super::recognize::{
-    ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, out_marks, read_words,
-    settle_clocks,
+    Channel, ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, out_marks,
+    read_words, settle_clocks,
 };
 use super::work_plan::WorkPlan;
 use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneDoubt, ZoneWatch, zone_setting};
@@ -20,6 +20,8 @@ pub(in crate::queue) struct Completed {
     /// Nothing shows that producers use the profile's default channel.
     pub is_channel_assumed: bool,
     pub channels_cut_at: Option<usize>,
+    /// The channels in use that may be the table's, if nothing shows which is.
+    pub possible_channels: Vec<String>,
     pub doubt: Option<Doubt>,
     pub ready_assumption: Option<String>,
     /// The table is for any application, and its state column doesn't take the profile's word for ready.
@@ -77,16 +79,23 @@ pub(super) async fn complete(
         )?;
     }
     let mut is_channel_assumed = false;
+    let mut possible_channels = Vec::new();
     if let Some(shape) = &shape
         && profile.seeks_channel()
     {
-        is_channel_assumed =
-            !add_channel(session, profile, shape, channels).await? && profile.channel.is_some();
+        // Until now, `profile.also` has the channel that was found earlier.
+        match Box::pin(channels.find(session, shape, profile.also.pop())).await? {
+            Channel::Found { name, why } => add_channel(profile, name, why),
+            Channel::Unknown(possible) => {
+                is_channel_assumed = profile.channel.is_some();
+                possible_channels = possible;
+            }
+        }
     }
     let zone = find_zone(session, profile, shape.as_ref(), &time, doubted).await?;
     if let Some(library) = profile.library.as_deref_mut() {
         complete_sql(library, shape.as_ref());
-        return Ok(Completed { zone, ..Completed::default() });
+        return Ok(Completed { zone, possible_channels, ..Completed::default() });
     }
     match shape.zip(profile.layout.as_deref().cloned()) {
         Some((mut shape, mut layout)) if needs_shape => {
@@ -97,28 +106,20 @@ pub(super) async fn complete(
             shape.read_as(&layout);
             Ok(Completed {
                 is_channel_assumed,
+                possible_channels,
                 ..complete_layout(session, profile, &shape, layout, time, doubted).await?
             })
         }
-        _ => Ok(Completed::default()),
+        _ => Ok(Completed { possible_channels, ..Completed::default() }),
     }
 }
 
-/// Returns whether a channel was found. Until then, `profile.also` has the one that was found earlier.
-async fn add_channel(
-    session: &Session,
-    profile: &mut Profile,
-    shape: &Shape,
-    channels: &ChannelFinder,
-) -> Result<bool, Error> {
-    let earlier = profile.also.pop();
-    let Some(found) = Box::pin(channels.find(session, shape, earlier)).await? else { return Ok(false) };
-    let default = profile.channel.replace(found.name.clone());
-    profile.also.extend(default.filter(|default| *default != found.name));
+fn add_channel(profile: &mut Profile, name: String, why: &str) {
+    let default = profile.channel.replace(name.clone());
+    profile.also.extend(default.filter(|default| *default != name));
     if let Some(layout) = &mut profile.layout {
-        layout.why_channel = Some(found.why.to_owned());
+        layout.why_channel = Some(why.to_owned());
     }
-    Ok(true)
 }
 
 async fn complete_layout(

@@ -124,10 +124,12 @@ fn or_builtin(profiles: &[Profile]) -> Cow<'_, [Profile]> {
 
 /// A session shows its channel only until its next statement, so a channel that was found once is kept.
 fn with_found_channels<'a>(mut profiles: Cow<'a, [Profile]>, before: &[Queue]) -> Cow<'a, [Profile]> {
-    for queue in before.iter().filter(|queue| !queue.lacks_channel()) {
+    for queue in before {
+        let of_workers = queue.inner.channel_of_workers.get().map(String::as_str);
+        let channel = if queue.lacks_channel() { of_workers } else { queue.channel() };
         let place =
             profiles.iter().position(|profile| profile.name == queue.name() && profile.seeks_channel());
-        if let Some((place, channel)) = place.zip(queue.channel()) {
+        if let Some((place, channel)) = place.zip(channel) {
             profiles.to_mut()[place].also = vec![channel.to_owned()];
         }
     }

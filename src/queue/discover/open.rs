@@ -524,6 +524,7 @@ impl Queue {
             refused: Default::default(),
             postponed: Default::default(),
             upcoming: Default::default(),
+            channel_of_workers: Default::default(),
         };
         Ok(Self::of(inner))
     }

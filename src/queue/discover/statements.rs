@@ -51,6 +51,7 @@ impl Queue {
         let builder = LibraryBuilder::new(&old.profile, &old.library, &types, &old.description);
         Self::of(Inner {
             last_count: Default::default(),
+            channel_of_workers: old.channel_of_workers.clone(),
             sql: Statements::build(&builder, &missing, &old.completed.work),
             missing,
             profile: old.profile.clone(),

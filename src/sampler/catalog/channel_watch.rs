@@ -33,7 +33,8 @@ impl ChannelWatch {
         if !self.signs.is_due() || self.news >= MAX_NEWS || !queues.iter().any(Queue::lacks_channel) {
             return Ok(false);
         }
-        let has_news = *self.signs.run(pacer, Read::Channels, self.seen.add_current(session)).await?;
+        let has_news =
+            *self.signs.run(pacer, Read::Channels, self.seen.add_current(session, queues)).await?;
         self.news += u32::from(has_news);
         Ok(has_news)
     }

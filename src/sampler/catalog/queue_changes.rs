@@ -64,6 +64,9 @@ pub(super) fn find_change(known: &Known, found: &Known, is_catalog_new: bool) ->
         {
             return Some("found a new wake-up channel");
         }
+        if before.possible_channels().is_empty() && !now.possible_channels().is_empty() {
+            return Some("found a channel that may be a queue's");
+        }
         if is_catalog_new && !now.missing_figures().is_unchecked() && !now.has_statements_of(before) {
             return Some("a queue's table or its grants have changed");
         }

@@ -108,7 +108,11 @@ impl Searcher {
     ) -> Result<Known, QueueError> {
         let Some(guesses_to) = self.guesses_to.clone() else { return found };
         let open = match &found {
-            Ok(known) if known.queues.iter().all(|queue| is_fallback(queue, setup)) => &known.queues[..],
+            Ok(known)
+                if known.queues.iter().all(|queue| is_fallback(queue, setup, &self.all_profiles())) =>
+            {
+                &known.queues[..]
+            }
             Err(error) if error.is_misfit_among(&self.all_profiles()) => &[],
             _ => return found,
         };
@@ -132,7 +136,11 @@ impl Searcher {
     }
 }
 
-/// A table that the user has named is guessed, too.
-fn is_fallback(queue: &Queue, setup: &Setup) -> bool {
-    queue.profile().is_guessed() && setup.profiles.iter().all(|given| given.name != queue.name())
+/// Whether it leaves room for guesses about other tables. A table that the user has named is guessed, too.
+fn is_fallback(queue: &Queue, setup: &Setup, profiles: &[Profile]) -> bool {
+    if queue.profile().is_guessed() {
+        return setup.profiles.iter().all(|given| given.name != queue.name());
+    }
+    let is_search = profiles.iter().all(|profile| profile.optional && profile.only_queue.is_none());
+    is_search && queue.profile().is_hand_written()
 }

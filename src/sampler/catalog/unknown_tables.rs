@@ -4,7 +4,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Queue};
 
-/// What a watch falls back on if a database has no queue with a profile.
+/// What a watch falls back on for the tables that have no profile.
 pub(crate) struct Guessed {
     /// For the tables that surely are queues.
     pub profiles: Vec<Profile>,
@@ -18,7 +18,10 @@ pub(crate) async fn guess_tables(
     known: &[Profile],
     wanted: Option<&str>,
 ) -> Result<Guessed, Error> {
-    let tables = find_tables(session, open, known).await?;
+    let mut tables = find_tables(session, open, known).await?;
+    if open.iter().any(|queue| !queue.profile().is_guessed()) {
+        tables.weigh_beside_known_queue();
+    }
     let mut profiles = Vec::new();
     for draft in tables.sure().filter(|draft| wanted.is_none_or(|name| name == draft.name())) {
         let profile = Profile { optional: true, ..draft.profile() };

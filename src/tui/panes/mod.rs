@@ -39,7 +39,9 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    let heights = figures::Heights::new(rows.saturating_sub(figures::SMALLEST));
+    let has_notify_queue = rows > figures::SMALLEST && figures::notify_queue::has_row(ui);
+    let spare = rows.saturating_sub(figures::SMALLEST + u16::from(has_notify_queue));
+    let heights = figures::Heights::new(spare, has_notify_queue);
     figures::draw(ui, buf, charts, heights);
     lists
 }

@@ -17,7 +17,7 @@ pub(super) fn session(page: &mut Page<'_>, line: &SessionLine) -> String {
         Held::VacuumBlocker(blocker) => (blocker.pid, Some(&blocker.name)),
     };
     page.problems(|culprit| match culprit {
-        Culprit::Session(blamed) => Some(*blamed) == pid,
+        Culprit::Session(blamed) | Culprit::Suspect(blamed) => Some(*blamed) == pid,
         Culprit::Blocker(_, blamed) => Some(blamed) == name,
         _ => false,
     });

@@ -2,7 +2,7 @@
 
 use super::page::Page;
 use crate::config::keys::Action;
-use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
+use crate::diagnosis::{Facts, Reconnects};
 use crate::export::reconnect_text;
 use crate::model::{CountedClaims, Reading, RowLocks, Sample, Screen};
 use crate::text::{age, ago, count, counted, millis, percent, rate};
@@ -210,21 +210,14 @@ fn describe_counted(all: CountedClaims) -> [(&'static str, String); 2] {
 fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
     let app = page.ui.app;
     let since = page.ui.clock(all.since.unwrap_or(sample.taken_at));
-    let mut total = count(all.total());
-    let mut of_workers = counted(all.of_workers, "reconnect");
+    let mut of_workers =
+        format!("{} since pgwake started at {since}", counted(all.of_workers, "reconnect"));
     if all.uncertain > 0 {
-        total.insert(0, '~');
         of_workers += &format!(", of which {} may be another program's", count(all.uncertain));
     } else if all.of_workers == 0 && !sample.watches_reconnects() {
-        total = if all.total() == 0 { "unknown".to_owned() } else { format!("at least {total}") };
         of_workers = "— no session was seen to listen or to keep claiming".to_owned();
     }
-    page.fields([
-        ("in all", format!("{total} since pgwake started at {since}")),
-        ("server", counted(all.restarts, "restart")),
-        ("pgwake", counted(all.own, "other reconnect")),
-        ("workers", of_workers),
-    ]);
+    page.fields([("workers", of_workers)]);
     if let Some(Some(seconds)) = sample.vitals.recovery_p95.current() {
         page.fields([(
             "recovery",
@@ -247,19 +240,15 @@ fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
         let [abandoned, killed, fatal] = [lost.abandoned, lost.killed, lost.fatal].map(count);
         format!("{abandoned} abandoned by the client, {killed} killed, {fatal} by fatal errors")
     });
-    if !all.recent.is_empty() {
+    if all.recent_of_workers().next().is_some() {
         page.heading("The newest reconnects");
     }
-    for one in all.recent.iter().rev().take(MOST_LISTED) {
-        let text = match &one.of {
-            ReconnectOf::Server => "the server restarted".to_owned(),
-            ReconnectOf::Pgwake => "pgwake reconnected".to_owned(),
-            ReconnectOf::Worker(event) => reconnect_text(event),
-        };
+    for (one, event) in all.recent_of_workers().rev().take(MOST_LISTED) {
+        let text = reconnect_text(event);
         let day = app.day_prefix(one.at, page.ui.now.wall);
         let time = app.clock(one.at);
         let (label, text) = if day.is_empty() { (time, text) } else { (day, format!("{time} {text}")) };
         push_field(page.ui, &mut page.rows, &label, &text, Role::Text, page.cells);
     }
-    point_to(page, Screen::Events, "all events");
+    point_to(page, Screen::Events, "all events, with restarts of the server and pgwake's own reconnects");
 }

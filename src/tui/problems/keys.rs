@@ -6,9 +6,9 @@ use crate::model::Screen;
 use crate::text::width;
 use crate::tui::hints::{is_allowed, is_here, key_label, usable, would_help};
 use crate::tui::paint::{Piece, pieces_width};
-use crate::tui::state::aim_of;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
+use crate::tui::state::{Aim, aim_of};
 use crate::tui::{Role, Ui};
 
 #[derive(Clone, Copy)]
@@ -153,14 +153,16 @@ fn toward_culprit(ui: Ui<'_>, row: &Problem) -> Option<Offer> {
     let app = ui.app;
     let show = row.finding.key();
     let action = match aim_of(app, &row.summary.culprits, show) {
-        Some(aim) if app.list() == aim.list && app.table(aim.list).selection.is_on(&aim.key) => {
+        Some(Aim { list, key: Some(key) })
+            if app.list() == list && app.table(list).selection.is_on(&key) =>
+        {
             // Stopping a busy session is no remedy, but a last resort for a person who has looked at it.
             let last_resorts =
                 row.finding.actions().filter(|key| matches!(key, Action::CancelQuery | Action::Terminate));
             let mut keys = safe_remedies(ui, row).into_iter().map(Remedy::key).chain(last_resorts);
             keys.find(|action| action.is_about_a_row() && works_here(ui, *action))?
         }
-        None if show.screen() == Some(app.screen()) => return None,
+        None | Some(Aim { key: None, .. }) if show.screen() == Some(app.screen()) => return None,
         _ => show,
     };
     Offer::of_key(ui, action)

@@ -13,7 +13,8 @@ use crate::model::{Cause, Lease, Now};
 /// The row of a culprit. It may be beyond the end of a list that was cut, or not read yet.
 pub(crate) struct Aim {
     pub list: List,
-    pub key: RowKey,
+    /// `None` if several rows fit, so that a person has to choose.
+    pub key: Option<RowKey>,
 }
 
 /// The row that `action` selects for these culprits. `None` if the evidence points to no row of that list.
@@ -26,9 +27,13 @@ pub(crate) fn aim_of(app: &App, culprits: &[Culprit], action: Action) -> Option<
         Action::Causes => List::Causes,
         _ => return None,
     };
+    let suspects = culprits.iter().filter(|culprit| matches!(culprit, Culprit::Suspect(_)));
+    if list == List::Sessions && suspects.count() > 1 {
+        return Some(Aim { list, key: None });
+    }
     let direct = culprits.iter().find_map(|culprit| row_of(app, list, culprit));
     let key = direct.or_else(|| culprits.iter().find_map(|culprit| row_near(app, list, culprit)))?;
-    Some(Aim { list, key })
+    Some(Aim { list, key: Some(key) })
 }
 
 fn row_of(app: &App, list: List, culprit: &Culprit) -> Option<RowKey> {
@@ -43,7 +48,7 @@ fn row_of(app: &App, list: List, culprit: &Culprit) -> Option<RowKey> {
         (List::Causes, Culprit::Failures { job_type, error }) => {
             likeliest_cause(app, job_type.as_deref(), error.as_deref()).map(Row::key)
         }
-        (List::Sessions, Culprit::Session(pid)) => Some(RowKey::new(pid)),
+        (List::Sessions, Culprit::Session(pid) | Culprit::Suspect(pid)) => Some(RowKey::new(pid)),
         (List::Sessions, Culprit::Blocker(kind, name)) => Some(key_without_session(*kind, name)),
         _ => None,
     }
@@ -107,6 +112,11 @@ pub(super) fn select_for_alert(app: &mut App, alert: usize, action: Action, now:
 }
 
 fn select(app: &mut App, Aim { list, key }: Aim, now: Now) {
+    let Some(key) = key else {
+        app.table_mut(list).selection.clear();
+        arrange(app, list);
+        return notice(app, "several sessions fit, so none is selected", now);
+    };
     let id = key.id.clone();
     app.table_mut(list).selection.aim_at(key);
     arrange(app, list);

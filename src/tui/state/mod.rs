@@ -34,7 +34,7 @@ mod work_choices;
 mod workers_page;
 mod world;
 
-pub(super) use culprit::aim_of;
+pub(super) use culprit::{Aim, aim_of};
 pub(super) use details::PANE_FROM;
 pub(super) use dialogs::before_writing::may_ask;
 pub(super) use dialogs::command_view::CommandView;

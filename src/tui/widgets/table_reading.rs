@@ -74,12 +74,6 @@ fn add_notes(ui: Ui<'_>, view: &TableView, below: &mut Rows, cells: usize) {
 }
 
 fn keys(ui: Ui<'_>, view: &TableView) -> Vec<crate::tui::paint::Piece> {
-    if view.next.is_some() && view.can_save() && !view.needs_answer() {
-        return key_hints(
-            ui,
-            &[("Enter", "save, then preview"), ("c", "change a line"), ("j k", "move"), ("Esc", "close")],
-        );
-    }
     let is_unclear =
         view.reading.as_ref().and_then(|r| r.lines.get(view.at)).is_some_and(|line| line.is_unclear);
     let enter = match (view.question(), view.offer()) {
@@ -88,7 +82,9 @@ fn keys(ui: Ui<'_>, view: &TableView) -> Vec<crate::tui::paint::Piece> {
         (None, offer) => offer.map(|_| "watch it"),
     };
     let mut keys = Vec::from_iter(enter.map(|word| ("Enter", word)));
-    keys.extend(view.can_save().then_some(("Ctrl-S", "save as a profile")));
+    let leads_on = view.next.is_some() && !view.needs_answer();
+    let save = if leads_on { "save, then preview" } else { "save as a profile" };
+    keys.extend(view.can_save().then_some(("Ctrl-S", save)));
     let goes_back = view.drain().is_some() && !view.needs_answer();
     keys.extend([("j k", "move"), ("Esc", if goes_back { "back to the drain" } else { "close" })]);
     key_hints(ui, &keys)
@@ -96,8 +92,9 @@ fn keys(ui: Ui<'_>, view: &TableView) -> Vec<crate::tui::paint::Piece> {
 
 fn line_rows(ui: Ui<'_>, line: &ReadingLine, is_selected: bool, cells: usize) -> Rows {
     let number = line.counts.as_ref().zip(ui.app.sample()).map(|(what, sample)| number(what, sample));
-    let entry =
-        Entry { label: &line.label, number: number.unwrap_or_default(), text: &line.text, why: &line.why };
+    let jobs = line.assumes_none_in.zip(ui.app.sample()).and_then(|(state, sample)| jobs_in(state, sample));
+    let why = if jobs.and_then(Reading::current) > Some(&0) { "" } else { &line.why };
+    let entry = Entry { label: &line.label, number: number.unwrap_or_default(), text: &line.text, why };
     entry.rows(ui, is_selected, if line.is_unclear { Role::Warn } else { Role::Text }, cells)
 }
 
@@ -144,19 +141,23 @@ impl Entry<'_> {
     }
 }
 
+fn jobs_in(state: JobState, sample: &Sample) -> Option<&Reading<u64>> {
+    let counts = &sample.counts;
+    match state {
+        JobState::Ready => Some(&counts.ready),
+        JobState::Scheduled => Some(&counts.scheduled),
+        JobState::Running => Some(&counts.running),
+        JobState::Failed => Some(&counts.failed),
+        _ => counts.optional().find(|(of, _)| *of == state).map(|(_, jobs)| jobs),
+    }
+}
+
 fn number(what: &Counted, sample: &Sample) -> String {
     let show = |reading: &Reading<u64>| {
         reading.current().map_or("—".to_owned(), |n| format!("{}{}", reading.quality().mark(), count(*n)))
     };
-    let counts = &sample.counts;
     match what {
-        Counted::State(JobState::Ready) => show(&counts.ready),
-        Counted::State(JobState::Scheduled) => show(&counts.scheduled),
-        Counted::State(JobState::Running) => show(&counts.running),
-        Counted::State(JobState::Failed) => show(&counts.failed),
-        Counted::State(state) => {
-            counts.optional().find(|(of, _)| of == state).map(|(_, n)| show(n)).unwrap_or_default()
-        }
+        Counted::State(state) => jobs_in(*state, sample).map(show).unwrap_or_default(),
         Counted::Word(word) => {
             let Some(others) = sample.activity.other_states.current() else { return "—".to_owned() };
             let jobs = others.words.iter().find(|other| other.word == *word).map_or(0, |other| other.jobs);

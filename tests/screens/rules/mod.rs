@@ -134,7 +134,12 @@ fn the_lease_holders_hold_all_running_jobs() {
         if let Some(holders) =
             frame.panel("Lease holders").filter(|it| it.is_whole && frame.running.is_some())
         {
-            assert_eq!(sum(&holders.column("holds")), frame.running, "\n{frame}");
+            let mut cells = holders.column("holds");
+            if ["not recorded", "locked rows"].iter().any(|name| holders.rows[0].contains(name)) {
+                // The other rows are connected clients.
+                cells.truncate(1);
+            }
+            assert_eq!(sum(&cells), frame.running, "\n{frame}");
             compared += 1;
         }
     }

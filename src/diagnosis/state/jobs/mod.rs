@@ -3,6 +3,7 @@
 pub(in crate::diagnosis) mod blind_spot;
 pub(in crate::diagnosis) mod claimed;
 pub(in crate::diagnosis) mod deaths;
+mod failed_first;
 pub(in crate::diagnosis) mod failures;
 pub(in crate::diagnosis) mod forecast;
 pub(in crate::diagnosis) mod leftovers;

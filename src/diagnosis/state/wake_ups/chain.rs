@@ -15,6 +15,9 @@ const MISSING_FOR_S: f64 = 30.0;
 /// After a poll, a worker may keep finding a next job for this many seconds although none waits.
 const DRAINS_FOR_S: f64 = 15.0;
 
+/// A slow poll doesn't find this many announced jobs in a row at once.
+const SURELY_WOKEN: u32 = 10;
+
 /// The link of the chain that is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Break {
@@ -117,6 +120,10 @@ pub struct Chain {
     pub(crate) claimed_within_s: Option<f64>,
     /// Seconds since the last wake-up.
     pub(crate) woken_ago_s: Option<f64>,
+    /// Whether workers were ever seen to answer wake-ups.
+    pub(crate) were_answered: bool,
+    /// For how long no session has listened, if one did while wake-ups were answered.
+    pub(crate) without_listener_s: Option<f64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -143,6 +150,9 @@ pub(in crate::diagnosis) struct ChainWatch {
     woken_ago_s: Option<f64>,
     claimed_within_s: Option<f64>,
     miss: Option<Miss>,
+    were_answered: bool,
+    did_listener_answer: bool,
+    without_listener_s: Option<f64>,
 }
 
 impl ChainWatch {
@@ -175,6 +185,8 @@ impl ChainWatch {
         {
             self.new_listener_s = Some(0.0);
         }
+        let is_lost = self.did_listener_answer && self.listeners == Some(0);
+        self.without_listener_s = is_lost.then(|| self.without_listener_s.unwrap_or(0.0) + step.seconds);
     }
 
     /// pgwake didn't listen, or didn't get the waiting jobs.
@@ -306,6 +318,8 @@ impl ChainWatch {
         }
         if self.prompt >= PROMPT_JOBS {
             self.claimed_within_s = Some(self.measured_s.unwrap_or(step.seconds));
+            self.did_listener_answer |= self.listeners > Some(0);
+            self.were_answered |= self.did_listener_answer || self.prompt >= SURELY_WOKEN;
         }
     }
 
@@ -325,6 +339,8 @@ impl ChainWatch {
             woken_ago_s: self.woken_ago_s,
             claim_within_s: if self.prompt >= PROMPT_JOBS { self.claimed_within_s } else { None },
             claimed_within_s: self.claimed_within_s,
+            were_answered: self.were_answered,
+            without_listener_s: self.without_listener_s,
         }
     }
 }

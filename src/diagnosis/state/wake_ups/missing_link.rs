@@ -242,6 +242,21 @@ pub(in crate::diagnosis) fn about_wake_ups(facts: Facts<'_>) -> Option<String> {
     Some(format!("claimed within {}", age(bound)))
 }
 
+/// A note for a queue whose workers have answered wake-ups, and don't any more. A quick poll may keep all jobs within their limit.
+pub(in crate::diagnosis) fn about_lost_wake_ups(facts: Facts<'_>) -> Option<String> {
+    let chain = chain_of(facts);
+    if !facts.reports_no_workers() || !chain.were_answered {
+        return None;
+    }
+    if let Some(polling) = polling(facts) {
+        return Some(format!("{}, so {}", polling.missing.sign(), waits_for_poll(polling)));
+    }
+    let is_lost = chain.without_listener_s > Some(NOT_POLLED_S)
+        && facts.sample.clients.lacks_listener
+        && facts.about_missing_workers().is_none();
+    is_lost.then(|| "no session listens for wake-ups any more, so jobs wait for a poll".to_owned())
+}
+
 pub(in crate::diagnosis) fn do_wake_ups_work(facts: Facts<'_>) -> bool {
     polling(facts).is_none() && lacking(facts).is_none()
 }

@@ -123,6 +123,10 @@ pub(in crate::diagnosis) fn why_probably_no_worker(facts: Facts<'_>) -> Option<S
     if let Some(silence) = facts.about_missing_workers().filter(|_| sessions.workers == 0) {
         return Some(format!("{silence}, and no job has started for {}", age(still.seconds)));
     }
+    // A relay whose tries all fail starts no job either, and may connect only for them.
+    if facts.failed_first().is_some() {
+        return None;
+    }
     let at = facts.sample.taken_at;
     let has_beaten =
         has_heartbeat_within(facts, still.seconds - PICK_UP_S) || facts.has_statement_in(still);

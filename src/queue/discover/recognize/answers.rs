@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::channel_finder::{fitness, may_wake};
 use super::clocks::shows_own_zone;
 use super::column_roles::{UNUSED, meaning_of, possible_roles};
 use super::draft::Draft;
@@ -224,7 +223,10 @@ impl Draft {
                 }
             }
             Topic::Channel => {
-                all.extend(self.listened.iter().take(MAX_LISTED).map(|name| named(name)));
+                let others = self.listened.iter().filter(|name| !self.possible_channels.contains(name));
+                all.extend(
+                    self.possible_channels.iter().chain(others).take(MAX_LISTED).map(|name| named(name)),
+                );
                 all.push(choice("there is none", Meaning::Nothing));
             }
             Topic::Columns => {
@@ -310,10 +312,7 @@ impl Draft {
                 Some(self.groups.iter().map(|group| group.attempts).max().unwrap_or(0).max(1).to_string())
             }
             Topic::Channel if layout.channel.is_some() || layout.no_channel => layout.channel.clone(),
-            Topic::Channel => {
-                let possible = self.listened.iter().filter(|name| may_wake(name, &layout.table));
-                possible.max_by_key(|name| fitness(name, &layout.table)).cloned()
-            }
+            Topic::Channel => self.possible_channels.first().cloned(),
         };
         name.map_or(Meaning::Nothing, Meaning::Name)
     }
@@ -594,6 +593,7 @@ impl Draft {
     }
 
     fn set_channel(&mut self, channel: Option<String>) {
+        self.possible_channels.clear();
         self.amend(|layout| {
             layout.no_channel = channel.is_none();
             layout.channel = channel;

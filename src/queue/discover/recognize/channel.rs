@@ -5,15 +5,61 @@ use std::collections::BTreeSet;
 use tokio_postgres::types::Json;
 
 use super::names::fits;
-use crate::postgres::{Error, Fields, Session, fill, raw_text};
+use crate::postgres::{Error, Fields, Session, column, fill, raw_text};
 use crate::queue::profile::{Code, Shape, literals, squash};
 use crate::text::{channel_after, channel_problem, without_line_comments};
 
 const TRIGGERS: &str = include_str!("channel_triggers.sql");
 
+/// A watch remembers this many claims of clients that listen.
+const MAX_REMEMBERED: usize = 200;
+
+/// The last statement of a session.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Statement {
+    sql: String,
+    /// Its address, role and application name.
+    client: String,
+    has_application_name: bool,
+}
+
+impl Statement {
+    fn has_word(&self, word: &str) -> bool {
+        let sql = self.sql.to_lowercase();
+        sql.split(|c: char| !c.is_alphanumeric() && c != '_').any(|own| own == word.to_lowercase())
+    }
+
+    fn is_claim(&self) -> bool {
+        fits(&self.sql, "skiplocked")
+    }
+
+    /// Between two claims, a worker's last statement ends a job.
+    fn may_be_of_worker(&self) -> bool {
+        self.is_claim() || self.has_word("update") && !self.has_word("insert")
+    }
+
+    fn may_hide_claim(&self) -> bool {
+        !self.may_be_of_worker() && fits(&self.sql, "^begin ^start ^commit ^end ^rollback")
+    }
+
+    fn channels(&self) -> impl Iterator<Item = String> {
+        let channels = self.sql.split(';').filter_map(|sql| channel_after("listen", sql));
+        channels.filter(|name| channel_problem(name).is_none())
+    }
+}
+
+/// The clients that listen on a channel work on one table, and aren't seen to claim from another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct ListeningWorkers {
+    /// Whether one of their sessions shows only its transactions.
+    pub may_claim_elsewhere: bool,
+    /// Without one, a client may be several programs.
+    pub have_application_names: bool,
+}
+
 /// The last statements of the application's sessions that listen, notify or claim rows.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Statements(Vec<String>);
+pub(super) struct Statements(Vec<Statement>);
 
 impl Statements {
     /// They're only a hint, so a role that may not see them gets none.
@@ -23,38 +69,77 @@ impl Statements {
             Err(e) if e.is_session_lost() => return Err(e),
             rows => rows.unwrap_or_default(),
         };
-        let texts = rows.iter().filter_map(|row| row.text(0).ok().flatten());
-        Ok(Self(texts.map(|sql| without_line_comments(&sql)).collect()))
+        let mut all = Vec::new();
+        for row in &rows {
+            all.push(Statement {
+                sql: without_line_comments(&row.text(0)?.unwrap_or_default()),
+                client: column(row, "client")?,
+                has_application_name: column(row, "has_name")?,
+            });
+        }
+        Ok(Self(all))
     }
 
-    fn about<'a>(&'a self, table: &str) -> impl Iterator<Item = &'a String> + use<'a> {
-        let table = table.to_lowercase();
-        self.0.iter().filter(move |sql| {
-            sql.to_lowercase().split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == table)
+    /// Each is a client's name and its statement.
+    #[cfg(test)]
+    pub(super) fn of(sessions: &[(&str, &str)]) -> Self {
+        let statement = |(client, sql): &(&str, &str)| Statement {
+            sql: (*sql).to_owned(),
+            client: (*client).to_owned(),
+            has_application_name: !client.is_empty(),
+        };
+        Self(sessions.iter().map(statement).collect())
+    }
+
+    fn about<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a Statement> {
+        self.0.iter().filter(move |statement| statement.has_word(table))
+    }
+
+    pub(super) fn listening_workers(&self, channel: &str, table: &str) -> Option<ListeningWorkers> {
+        let listeners = self.0.iter().filter(|statement| statement.channels().any(|own| own == channel));
+        let clients = BTreeSet::from_iter(listeners.map(|statement| &statement.client));
+        let theirs = || self.0.iter().filter(|statement| clients.contains(&statement.client));
+        let work_here = theirs().any(|statement| statement.may_be_of_worker() && statement.has_word(table));
+        let claim_elsewhere = theirs().any(|statement| statement.is_claim() && !statement.has_word(table));
+        (work_here && !claim_elsewhere).then(|| ListeningWorkers {
+            may_claim_elsewhere: theirs().any(Statement::may_hide_claim),
+            have_application_names: theirs().all(|statement| statement.has_application_name),
         })
     }
 
     /// Whether a session takes rows of this table with SKIP LOCKED.
     pub(super) fn claim_from(&self, table: &str) -> bool {
-        self.about(table).any(|sql| fits(sql, "skiplocked"))
+        self.about(table).any(Statement::is_claim)
     }
 
     /// The channels that are notified by statements about this table.
     pub(super) fn notified_with(&self, table: &str) -> Vec<String> {
-        self.about(table).flat_map(|sql| notified_in(sql)).collect()
+        self.about(table).flat_map(|statement| notified_in(&statement.sql)).collect()
     }
 
     /// The channels that are notified by statements about no table.
     pub(super) fn notified_alone(&self) -> Vec<String> {
-        let alone = self.0.iter().filter(|sql| fits(sql, "^notify ^selectpgnotify+!from"));
-        alone.flat_map(|sql| notified_in(sql)).collect()
+        let alone = self.0.iter().filter(|statement| fits(&statement.sql, "^notify ^selectpgnotify+!from"));
+        alone.flat_map(|statement| notified_in(&statement.sql)).collect()
     }
 
     /// The channels on which sessions listen.
     pub(super) fn listened_to(&self) -> BTreeSet<String> {
-        let each = self.0.iter().flat_map(|sql| sql.split(';'));
-        let channels = each.filter_map(|sql| channel_after("listen", sql));
-        channels.filter(|name| channel_problem(name).is_none()).collect()
+        self.0.iter().flat_map(Statement::channels).collect()
+    }
+
+    /// Keeps the claims of an earlier read, because a session shows one only until its next statement.
+    pub(super) fn add_claims_of(&mut self, earlier: Self) {
+        for statement in earlier.0.into_iter().filter(Statement::may_be_of_worker).take(MAX_REMEMBERED) {
+            let is_connected = self.0.iter().any(|other| other.client == statement.client);
+            if is_connected && !self.0.contains(&statement) {
+                self.0.push(statement);
+            }
+        }
+    }
+
+    pub(super) fn notified(&self) -> Vec<String> {
+        self.0.iter().flat_map(|statement| notified_in(&statement.sql)).collect()
     }
 }
 
@@ -81,26 +166,6 @@ impl TableChannel {
             }
         }
         Ok(Some(all))
-    }
-}
-
-/// The channels that triggers and sessions have shown so far.
-#[derive(Default)]
-pub(crate) struct ChannelSigns {
-    of_triggers: BTreeSet<TableChannel>,
-    of_sessions: BTreeSet<String>,
-}
-
-impl ChannelSigns {
-    /// Returns whether any is new.
-    pub(crate) async fn add_current(&mut self, session: &Session) -> Result<bool, Error> {
-        let (triggers, statements) =
-            tokio::try_join!(TableChannel::read_triggers(session), Statements::read(session))?;
-        let before = self.of_triggers.len() + self.of_sessions.len();
-        self.of_triggers.extend(triggers.unwrap_or_default());
-        self.of_sessions.extend(statements.listened_to());
-        self.of_sessions.extend(statements.0.iter().flat_map(|sql| notified_in(sql)));
-        Ok(self.of_triggers.len() + self.of_sessions.len() > before)
     }
 }
 

@@ -18,10 +18,16 @@ const OF_OTHERS: &str = "^pgwake ^oban obaninsert obansignal obanleader obangoss
 /// Words that any queue may have in its name.
 const GENERAL: [&str; 5] = ["job", "task", "queue", "outbox", "work"];
 const MAX_LISTED: i64 = 100;
+const MAX_POSSIBLE: usize = 8;
 
-pub(in crate::queue) struct FoundChannel {
-    pub name: String,
-    pub why: &'static str,
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::queue) enum Channel {
+    Found {
+        name: String,
+        why: &'static str,
+    },
+    /// The channels in use that may be this table's. There may be none.
+    Unknown(Vec<String>),
 }
 
 /// Reads each kind of evidence at most once for all the queues that are opened together.
@@ -46,6 +52,9 @@ impl ChannelFinder {
     pub(in crate::queue) fn beside(profiles: &[Profile]) -> Self {
         let mut finder = Self::default();
         for profile in profiles {
+            if let Some(channel) = profile.also.first().filter(|_| profile.seeks_channel()).cloned() {
+                finder.stated.push(TableChannel { relation: profile.relation(), channel });
+            }
             if profile.layout.as_ref().is_some_and(|layout| layout.channel_is_default) {
                 continue;
             }
@@ -63,32 +72,32 @@ impl ChannelFinder {
         session: &Session,
         shape: &Shape,
         earlier: Option<String>,
-    ) -> Result<Option<FoundChannel>, Error> {
+    ) -> Result<Channel, Error> {
         let table = &shape.table;
         let mut of_code = shape.code.iter().flat_map(|code| notified_by(code, table));
         if let Some(name) = of_code.find(|name| !is_about(OTHER_PURPOSES, name, table)) {
-            return Ok(Some(FoundChannel { name, why: "new rows notify it" }));
+            return Ok(Channel::Found { name, why: "new rows notify it" });
         }
         let statements = self.statements.get_or_try_init(|| Statements::read(session)).await?;
         if let Some(name) = statements.notified_with(table).into_iter().find(|name| may_wake(name, table)) {
-            return Ok(Some(FoundChannel { name, why: "a session notifies it" }));
+            return Ok(Channel::Found { name, why: "a session notifies it" });
         }
-        let listened = statements.listened_to();
-        let mut in_use = listened.clone();
+        let mut in_use = statements.listened_to();
         in_use.extend(statements.notified_alone());
         in_use.retain(|name| may_wake(name, table));
         if let Some(earlier) = &earlier {
             in_use.retain(|name| fitness(name, table) > fitness(earlier, table));
         }
+        let mut channel = Channel::Unknown(Vec::new());
         if !in_use.is_empty()
             && let Some(tables) = self.tables.get_or_try_init(|| self.read_tables(session)).await?
-            && let Some(name) = tables.choose(shape, in_use.into_iter().collect())
         {
-            let why =
-                if listened.contains(&name) { "a session listens on it" } else { "a session notifies it" };
-            return Ok(Some(FoundChannel { name, why }));
+            channel = tables.choose(shape, in_use.into_iter().collect(), statements);
         }
-        Ok(earlier.map(|name| FoundChannel { name, why: "it was in use earlier" }))
+        Ok(match (channel, earlier) {
+            (Channel::Unknown(_), Some(name)) => Channel::Found { name, why: "it was in use earlier" },
+            (channel, _) => channel,
+        })
     }
 
     async fn read_tables(&self, session: &Session) -> Result<Option<Tables>, Error> {
@@ -108,11 +117,35 @@ impl ChannelFinder {
 }
 
 impl Tables {
+    fn choose(&self, shape: &Shape, mut channels: Vec<String>, statements: &Statements) -> Channel {
+        let (relation, table) = (shape.relation(), &shape.table);
+        channels.retain(|name| self.owned.iter().all(|it| it.channel != *name || it.relation == relation));
+        for other in self.queues.iter().filter(|other| other.table != *table) {
+            channels.retain(|name| {
+                let is_named_after_other = likeness(name, &other.table) > likeness(name, table);
+                is_of_workers(statements, name, table)
+                    || !is_named_after_other && !is_of_workers(statements, name, &other.table)
+            });
+        }
+        if let Some(name) = self.by_name(shape, channels.clone()) {
+            let is_listened_to = statements.listened_to().contains(&name);
+            let why = if is_listened_to { "a session listens on it" } else { "a session notifies it" };
+            return Channel::Found { name, why };
+        }
+        // A statement may not say in which schema its table is.
+        let has_namesake = self.queues.iter().any(|it| it.table == *table && it.relation() != relation);
+        if !has_namesake && let Some(name) = channel_of_workers(statements, table, &channels) {
+            return Channel::Found { name, why: "its workers listen on it" };
+        }
+        channels.sort_by_key(|name| std::cmp::Reverse(fitness(name, table)));
+        channels.truncate(MAX_POSSIBLE);
+        Channel::Unknown(channels)
+    }
+
     /// The one channel that fits this table better than any other channel does, and no other queue as well.
-    fn choose(&self, shape: &Shape, mut channels: Vec<String>) -> Option<String> {
+    fn by_name(&self, shape: &Shape, mut channels: Vec<String>) -> Option<String> {
         let relation = shape.relation();
         channels.retain(|name| is_named_for(name, &shape.table));
-        channels.retain(|name| self.owned.iter().all(|it| it.channel != *name || it.relation == relation));
         for other in self.queues.iter().filter(|other| other.relation() != relation) {
             let has_channel = self.owned.iter().any(|it| it.relation == other.relation());
             channels.retain(|name| {
@@ -123,17 +156,39 @@ impl Tables {
                 likeness(name, &shape.table) > theirs || theirs == 0 && has_channel
             });
         }
-        let best = channels.iter().map(|name| fitness(name, &shape.table)).max()?;
-        channels.retain(|name| fitness(name, &shape.table) == best);
-        if channels.len() == 1 { channels.pop() } else { None }
+        only_best(channels, &shape.table)
     }
+}
+
+fn only_best(mut channels: Vec<String>, table: &str) -> Option<String> {
+    let best = channels.iter().map(|name| fitness(name, table)).max()?;
+    channels.retain(|name| fitness(name, table) == best);
+    if channels.len() == 1 { channels.pop() } else { None }
+}
+
+/// The one of these channels on which the table's workers listen.
+pub(super) fn channel_of_workers(
+    statements: &Statements,
+    table: &str,
+    channels: &[String],
+) -> Option<String> {
+    let theirs = channels.iter().filter(|name| is_of_workers(statements, name, table));
+    only_best(theirs.cloned().collect(), table)
+}
+
+/// A client may do other things, too. The less is known about it, the better the channel's name has to fit.
+fn is_of_workers(statements: &Statements, channel: &str, table: &str) -> bool {
+    statements.listening_workers(channel, table).is_some_and(|workers| {
+        let is_plausible = workers.have_application_names || fitness(channel, table) > 0;
+        is_named_for(channel, table) || is_plausible && !workers.may_claim_elsewhere
+    })
 }
 
 fn is_about(patterns: &str, channel: &str, table: &str) -> bool {
     patterns.split(' ').any(|pattern| fits(channel, pattern) && !fits(table, pattern))
 }
 
-pub(super) fn may_wake(channel: &str, table: &str) -> bool {
+fn may_wake(channel: &str, table: &str) -> bool {
     // Graphile Worker's channel differs from a usual name only by its colon.
     channel != "jobs:insert"
         && !is_about(OTHER_PURPOSES, channel, table)
@@ -149,7 +204,7 @@ fn is_named_for(channel: &str, table: &str) -> bool {
 }
 
 /// A channel that's named after the table comes first, and then one that's named like work.
-pub(super) fn fitness(channel: &str, table: &str) -> usize {
+fn fitness(channel: &str, table: &str) -> usize {
     let is_for_work = GENERAL.iter().any(|word| fits(channel, word)) || fits(channel, "wake");
     likeness(channel, table) * 2 + usize::from(is_for_work) + usize::from(channel == table)
 }
@@ -195,11 +250,40 @@ mod tests {
             let tables = Tables { queues: others.split_whitespace().map(table).collect(), owned };
             let in_use =
                 channels.split(' ').filter(|name| may_wake(name, "jobs")).map(str::to_owned).collect();
-            assert_eq!(
-                tables.choose(&table("jobs"), in_use).as_deref(),
-                expected,
-                "{channels} beside {others}"
-            );
+            let found = match tables.choose(&table("jobs"), in_use, &Statements::default()) {
+                Channel::Found { name, .. } => Some(name),
+                Channel::Unknown(_) => None,
+            };
+            assert_eq!(found.as_deref(), expected, "{channels} beside {others}");
+        }
+    }
+
+    #[test]
+    fn a_channel_that_fits_two_tables_goes_to_the_one_that_its_listener_claims_from() {
+        const CHANNEL: &str = "billing_work_available";
+        const JOBS: &str =
+            "update jobs set status = 'running' where id in (select id from jobs for update skip locked)";
+        const OUTBOX: &str = "select id from match_outbox for update skip locked";
+        let tables = Tables { queues: vec![table("jobs"), table("match_outbox")], owned: Vec::new() };
+        for (sessions, expected) in [
+            (&[][..], ["maybe", "maybe"]),
+            (&[("worker", JOBS), ("relay", OUTBOX)], ["yes", "no"]),
+            (&[("worker", JOBS), ("worker", "COMMIT")], ["yes", "no"]),
+            (&[("worker", OUTBOX), ("relay", JOBS)], ["no", "yes"]),
+            (&[("worker", JOBS), ("worker", OUTBOX)], ["maybe", "maybe"]),
+            (&[("worker", "COMMIT"), ("worker", OUTBOX)], ["maybe", "maybe"]),
+            (&[("other", JOBS)], ["maybe", "maybe"]),
+        ] {
+            let listen = format!("LISTEN {CHANNEL}");
+            let statements = Statements::of(&[sessions, &[("worker", listen.as_str())]].concat());
+            let answers = ["jobs", "match_outbox"].map(|name| {
+                match tables.choose(&table(name), vec![CHANNEL.to_owned()], &statements) {
+                    Channel::Found { .. } => "yes",
+                    Channel::Unknown(possible) if possible.is_empty() => "no",
+                    Channel::Unknown(_) => "maybe",
+                }
+            });
+            assert_eq!(answers, expected, "{sessions:?}");
         }
     }
 }

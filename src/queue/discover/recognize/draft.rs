@@ -27,6 +27,8 @@ pub(crate) struct Draft {
     pub(super) time: ServerTime,
     /// The channels on which sessions listen.
     pub(super) listened: Vec<String>,
+    /// The channels in use that may be this table's, if nothing shows which is.
+    pub(crate) possible_channels: Vec<String>,
     pub(super) groups: Vec<Group>,
     pub(super) proposals: Vec<Proposal>,
     /// The column that a person wants to correct.
@@ -79,6 +81,7 @@ impl Draft {
             reading,
             time: sample.time,
             listened,
+            possible_channels: Vec::new(),
             groups: sample.groups,
             proposals: Vec::new(),
             asked_column: None,
@@ -121,6 +124,7 @@ impl Draft {
             reading,
             time: sample.time,
             listened,
+            possible_channels: Vec::new(),
             groups: sample.groups,
             proposals: Vec::new(),
             asked_column: None,
@@ -197,10 +201,32 @@ impl Draft {
         self.reading.why_word.extend(earlier.reading.why_word.clone());
         self.reading.why_clock.extend(earlier.reading.why_clock.clone());
         self.reading.why_column.extend(earlier.reading.why_column.clone());
+        self.drop_refuted_reasons();
         self.asked_column.clone_from(&earlier.asked_column);
         if self.layout().is_guessed {
             self.proposals.clone_from(&earlier.proposals);
         }
+    }
+
+    /// Reads the rows again, because they may show by now what was only assumed.
+    pub(crate) async fn confirm_assumptions(&mut self, session: &Session) -> Result<(), Error> {
+        let sample = Sample::read(session, &self.shape, self.layout()).await?;
+        assumptions::confirm(&self.shape, &sample, &mut self.reading.layout);
+        self.groups.extend(sample.groups);
+        self.drop_refuted_reasons();
+        Ok(())
+    }
+
+    /// A reason can't say that no row has a word, once one has.
+    fn drop_refuted_reasons(&mut self) {
+        let groups = &self.groups;
+        self.reading.why_word.retain(|word, why| {
+            !guess::NO_ROWS.contains(why) || groups.iter().all(|group| group.word.as_ref() != Some(word))
+        });
+    }
+
+    pub(super) fn name_possible_channels(&self) -> Option<String> {
+        (!self.possible_channels.is_empty()).then(|| clean(&self.possible_channels.join(" or ")))
     }
 
     /// Names the queue after its table, and adds to that until no other queue or profile has the name.
@@ -351,6 +377,9 @@ impl Draft {
                 Some("A job that was never tried has this many attempts.".to_owned())
             }
             None if key == "channel" && layout.channel.is_none() && !layout.no_channel => {
+                if let Some(names) = self.name_possible_channels() {
+                    return Some(format!("The channel is unknown, and may be {names}. If so, add: channel = \"NAME\""));
+                }
                 Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())
             }
             None if key == "usual_words" && !layout.usual_words.is_empty() => Some(

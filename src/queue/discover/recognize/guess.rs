@@ -18,6 +18,11 @@ use crate::queue::profile::{
 };
 use crate::text::quote_literal;
 
+const NO_JOB_WAITS: &str = "assumed; no job waits";
+const NO_ROW_YET: &str = "assumed; no row has it yet";
+/// The reasons that hold only while no row has the word.
+pub(super) const NO_ROWS: [&str; 2] = [NO_JOB_WAITS, NO_ROW_YET];
+
 const ALIKE: &str = "the table doesn't distinguish running jobs from those that wait for a later time";
 
 /// A layout, and the evidence for its parts.
@@ -176,11 +181,11 @@ impl<'a> Guesser<'a> {
         if let Some(word) = unseen_ready {
             // The first rows will show whether this is right: others are counted under their own word.
             layout.set_word(&word, Some(JobState::Ready));
-            why_word.insert(word, "assumed; no job waits");
+            why_word.insert(word, NO_JOB_WAITS);
         }
         for (state, word) in missing_usual_words(layout, status) {
             layout.set_word(&word, Some(state));
-            why_word.insert(word.clone(), "assumed; no row has it yet");
+            why_word.insert(word.clone(), NO_ROW_YET);
             known.push(word);
         }
         self.found.words = known;

@@ -7,6 +7,7 @@ mod answers;
 mod assumptions;
 mod channel;
 mod channel_finder;
+mod channel_signs;
 mod clocks;
 mod column_roles;
 mod defaults;
@@ -40,9 +41,9 @@ use crate::postgres::{Error, Session};
 use crate::queue::profile::{Layout, Profile, Shape};
 use crate::text::{clean, sql_name};
 pub(super) use assumptions::confirm_assumptions;
-pub(crate) use channel::ChannelSigns;
 use channel::Statements;
-pub(in crate::queue) use channel_finder::ChannelFinder;
+pub(in crate::queue) use channel_finder::{Channel, ChannelFinder};
+pub(crate) use channel_signs::ChannelSigns;
 pub(super) use clocks::{clocks_of, clocks_to_write, is_zone_in_catalog};
 pub(crate) use draft::Draft;
 pub(in crate::queue) use draft::name_state_column;
@@ -125,6 +126,13 @@ impl Candidates {
         }
         found.drafts.sort_by_key(|draft| (draft.doubt().is_some(), draft.is_doubtful().is_some()));
         Ok(found)
+    }
+
+    /// A table that only just counts as a queue raises no alerts beside one that has a profile.
+    pub(crate) fn weigh_beside_known_queue(&mut self) {
+        for draft in &mut self.drafts {
+            draft.weigh_doubt(i32::MAX);
+        }
     }
 
     /// The tables that pgwake would open by itself.

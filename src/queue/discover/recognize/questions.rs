@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::column_roles::OpenColumn;
 use super::draft::Draft;
+use super::guess::NO_ROWS;
 use super::topic::{ANSWERED, Topic};
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
 use crate::queue::profile::{Basis, Clock, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state};
@@ -17,6 +18,13 @@ struct Line {
 fn line(label: &str, text: &str, why: &str, topic: Option<Topic>) -> Line {
     let (label, text, why) = (label.to_owned(), clean(text), why.to_owned());
     Line { shown: ReadingLine { label, text, why, ..ReadingLine::default() }, topic }
+}
+
+impl Line {
+    fn unless_rows_in(mut self, state: JobState) -> Self {
+        self.shown.assumes_none_in = Some(state);
+        self
+    }
 }
 
 fn unclear(text: &str, why: &str, topic: Topic) -> Line {
@@ -74,17 +82,22 @@ impl Draft {
         if !self.layout().order.0.is_empty() {
             lines.push(line("order", &self.layout().order.0.join(", "), "", None));
         }
-        lines.push(match &self.layout().channel {
-            Some(name) => line(
-                "channel",
-                name,
-                self.layout().why_channel.as_deref().unwrap_or_default(),
-                Some(Topic::Channel),
-            ),
-            None => line("channel", "none is known, so wake-ups aren't counted", "", Some(Topic::Channel)),
-        });
+        lines.push(self.channel_line());
         lines.push(line("columns", "see or correct what each one says", "", Some(Topic::Columns)));
         lines
+    }
+
+    fn channel_line(&self) -> Line {
+        let (layout, topic) = (self.layout(), Some(Topic::Channel));
+        if let Some(names) = self.name_possible_channels() {
+            let mut line = line("channel", &format!("unknown, and may be {names}"), "", topic);
+            line.shown.is_unclear = true;
+            return line;
+        }
+        match &layout.channel {
+            Some(name) => line("channel", name, layout.why_channel.as_deref().unwrap_or_default(), topic),
+            None => line("channel", "none is known, so wake-ups aren't counted", "", topic),
+        }
     }
 
     /// The line whose question must be answered next, before pgwake can do these writes.
@@ -172,7 +185,7 @@ impl Draft {
         for state in STATES {
             if let Some(word) = layout.assumed_word(state) {
                 let text = format!("the word for {} is '{word}'", state.word());
-                lines.push(line("assumed", &text, WHY, Some(Topic::Wordless(state))));
+                lines.push(line("assumed", &text, WHY, Some(Topic::Wordless(state))).unless_rows_in(state));
             }
         }
         if layout.is_zone_assumed() {
@@ -210,7 +223,8 @@ impl Draft {
             match rule.basis {
                 Basis::Word(word) if self.layout().state_of(&word) == Some(state) => {
                     let why = self.reading.why_word.get(&word).unwrap_or(&"");
-                    line(state.word(), &text, why, Some(Topic::Word(word)))
+                    let line = line(state.word(), &text, why, Some(Topic::Word(word)));
+                    if NO_ROWS.contains(why) { line.unless_rows_in(state) } else { line }
                 }
                 Basis::UsualWords => {
                     let words = self.layout().unlisted_words(state);
@@ -219,7 +233,7 @@ impl Draft {
                         quote_literal(words.first().map_or(state.word(), String::as_str))
                     );
                     if can_have_word {
-                        line(state.word(), &text, "no row has one", wordless.clone())
+                        line(state.word(), &text, "no row has one", wordless.clone()).unless_rows_in(state)
                     } else {
                         line(state.word(), &text, "", None)
                     }

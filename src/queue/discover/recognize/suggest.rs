@@ -1,6 +1,6 @@
 //! Suggests a profile for one table.
 
-use super::channel_finder::ChannelFinder;
+use super::channel_finder::{Channel, ChannelFinder};
 use super::draft::Draft;
 use super::memory::Memory;
 use crate::postgres::{Error, Session};
@@ -16,8 +16,10 @@ pub struct Suggestion {
 /// table.
 pub async fn suggest_profile(session: &Session, name: &str) -> Result<Option<Suggestion>, Error> {
     let Some(mut draft) = Draft::of_table(session, name, Memory::default()).await? else { return Ok(None) };
-    let found = Box::pin(ChannelFinder::default().find(session, &draft.shape, None)).await?;
-    draft.reading.layout.channel = found.map(|channel| channel.name);
+    match Box::pin(ChannelFinder::default().find(session, &draft.shape, None)).await? {
+        Channel::Found { name, .. } => draft.reading.layout.channel = Some(name),
+        Channel::Unknown(possible) => draft.possible_channels = possible,
+    }
     draft.fit_writes(session).await?;
     Ok(Some(Suggestion { toml: draft.to_toml(), missing: draft.lack() }))
 }

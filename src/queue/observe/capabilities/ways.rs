@@ -42,6 +42,7 @@ impl Queue {
                 times: lacks(Fact::RunTime),
                 failed_jobs: lacks(Fact::Jobs(JobState::Failed)),
                 scheduled_jobs: lacks(Fact::Jobs(JobState::Scheduled)),
+                holders: lacks(Fact::Worker),
             },
             lack_of_failures: self.lack_of(Fact::Failures).map(clean),
             lack_of_schedules: self.lack_of(Fact::Schedules).map(clean),

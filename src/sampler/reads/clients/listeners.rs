@@ -13,7 +13,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::claiming::{Claiming, Sign};
-use crate::model::{Departure, ListeningClient, Reconnected};
+use crate::model::{ConnectedClient, Departure, Reconnected};
 use crate::postgres::{Error, Fields, Param, Session, column, fill, raw_text};
 use crate::queue::Queue;
 use crate::text::{StatementWords, channel_after, without_line_comments};
@@ -54,7 +54,7 @@ pub(super) struct Backend {
     pub pid: i32,
     started: DateTime<Utc>,
     client: Client,
-    /// The last statement, if it mentions LISTEN.
+    /// The last statement, if it mentions LISTEN or DISCARD ALL.
     statement: String,
     server_started: DateTime<Utc>,
     /// The signs of claims that the last statement has.
@@ -62,6 +62,15 @@ pub(super) struct Backend {
     /// Those that it may hide, such as a COMMIT.
     possible_signs: Vec<String>,
     statement_began: Option<DateTime<Utc>>,
+}
+
+impl Backend {
+    /// A pooler does that when the session's client has gone. It ends every LISTEN.
+    fn was_reset(&self) -> bool {
+        without_line_comments(&self.statement)
+            .split(';')
+            .any(|statement| channel_after("discard", statement).is_some_and(|what| what == "all"))
+    }
 }
 
 /// A session that listens or claims.
@@ -77,11 +86,17 @@ struct Listener {
     seen_at: DateTime<Utc>,
     claiming: Claiming,
     is_successor: bool,
+    /// Whether its last statement is a pooler's reset, so that it may serve nobody.
+    is_reset: bool,
 }
 
 impl Listener {
     fn listens(&self) -> bool {
         !self.channels.is_empty()
+    }
+
+    fn may_claim(&self) -> bool {
+        !self.claiming.signs.is_empty() || !self.claiming.possible_signs.is_empty()
     }
 
     fn would_be_missed(&self) -> bool {
@@ -96,6 +111,8 @@ struct Ended {
     session: Listener,
     missed_at: DateTime<Utc>,
     may_be_spare: bool,
+    /// Whether none of these sessions may have claimed.
+    only_listened: bool,
 }
 
 /// A session that listens or claims for one queue.
@@ -193,17 +210,24 @@ impl Listeners {
         let mut before = std::mem::take(&mut self.live);
         let mut unknown = Vec::new();
         for backend in backends {
-            let is_known = before.get(&backend.pid).is_some_and(|known| known.started == backend.started);
+            let is_known = before.get(&backend.pid).is_some_and(|known| {
+                known.started == backend.started && !(known.listens() && backend.was_reset())
+            });
             let known = if is_known { before.remove(&backend.pid) } else { None };
             if known.as_ref().is_none_or(|known| !known.listens() && !known.is_successor) {
                 unknown.push(backend);
             }
             self.live.extend(follow(backend, known, now).map(|listener| (backend.pid, listener)));
         }
+        let claimers = before.values().filter(|session| session.may_claim());
+        let lost_claimers = Vec::from_iter(claimers.map(|session| session.client.clone()));
         let mut missed: Vec<Listener> = before.into_values().filter(Listener::would_be_missed).collect();
         missed.sort_by_key(|session| (!session.ran_listen, session.started));
         for session in missed {
             self.add_ended(session, now);
+        }
+        for ended in self.ended.iter_mut().filter(|ended| now - ended.missed_at <= SAME_CUT) {
+            ended.only_listened &= !lost_claimers.contains(&ended.session.client);
         }
         // Sessions that listen are the likelier successors.
         unknown.sort_by_key(|backend| !self.live.get(&backend.pid).is_some_and(Listener::listens));
@@ -229,7 +253,7 @@ impl Listeners {
                 && !(ended.session.ran_listen && session.ran_listen)
         };
         let Some(cut) = self.ended.iter_mut().find(is_same_cut) else {
-            return self.ended.push(Ended { session, missed_at: now, may_be_spare });
+            return self.ended.push(Ended { session, missed_at: now, may_be_spare, only_listened: true });
         };
         cut.may_be_spare &= may_be_spare;
         if session.ran_listen || session.listens() && !cut.session.listens() {
@@ -257,7 +281,7 @@ impl Listeners {
             old.client == backend.client && (listens_again || old.seen_at < backend.started && acts_alike)
         };
         let Some(at) = self.ended.iter().rposition(is_predecessor) else { return };
-        let Ended { session: old, missed_at, may_be_spare } = self.ended.remove(at);
+        let Ended { session: old, missed_at, may_be_spare, .. } = self.ended.remove(at);
         let back_at = listened_late.filter(|_| backend.started <= old.seen_at).unwrap_or(backend.started);
         let signs = [old.claiming.signs.as_slice(), &backend.signs].concat();
         let may_be_script = !old.listens() && signs.is_empty() && back_at - missed_at > RETURNS_WITHIN;
@@ -302,7 +326,7 @@ impl Listeners {
     }
 
     pub(super) fn ran_listen(&self, pid: i32) -> bool {
-        self.live.get(&pid).is_some_and(|listener| listener.ran_listen)
+        self.live.get(&pid).is_some_and(|listener| listener.ran_listen && listener.listens())
     }
 
     /// This queue's sessions whose replacement would be noticed.
@@ -333,7 +357,7 @@ impl Listeners {
     /// This queue's workers that were missed in that time, and aren't back.
     pub(super) fn departures(&self, queue: &Queue, time: Gap) -> Vec<Departure> {
         let mut departures = Vec::new();
-        for Ended { session, missed_at, may_be_spare } in &self.ended {
+        for Ended { session, missed_at, may_be_spare, only_listened } in &self.ended {
             if *missed_at <= time.from || *missed_at > time.to {
                 continue;
             }
@@ -357,10 +381,18 @@ impl Listeners {
                     uncertain: !is_worker,
                     // A worker that stops in order may run UNLISTEN first.
                     listened: is_worker && session.ran_listen || are_of(&session.channels, queue),
+                    only_listened: *only_listened,
+                    is_still_connected: *only_listened && self.has_kept_claimer(session),
                 });
             }
         }
         departures
+    }
+
+    /// Whether the client of a session that has ended still has one of that time which may claim.
+    fn has_kept_claimer(&self, ended: &Listener) -> bool {
+        let mut others = self.live.values().filter(|other| other.client == ended.client);
+        others.any(|other| other.may_claim() && other.started <= ended.seen_at && !other.is_reset)
     }
 
     /// Whether a session that showed only its transactions may have worked on this queue.
@@ -385,12 +417,22 @@ impl Listeners {
         listening.is_empty() || listening.contains(&client)
     }
 
+    pub(super) fn listening_clients(&self, queue: &Queue) -> Vec<ConnectedClient> {
+        self.clients(|session| are_of(&session.channels, queue))
+    }
+
+    /// Those that were seen to claim or to listen, even if they have been idle since.
+    pub(super) fn working_clients(&self, queue: &Queue) -> Vec<ConnectedClient> {
+        let sign = Sign::of(queue).text;
+        self.clients(|session| session.claiming.signs.contains(&sign) || are_of(&session.channels, queue))
+    }
+
     /// By name, so that a sample changes only if they do.
-    pub(super) fn listening_clients(&self, queue: &Queue) -> Vec<ListeningClient> {
-        let mut clients: BTreeMap<String, ListeningClient> = BTreeMap::new();
-        for session in self.live.values().filter(|it| it.client.is_here && are_of(&it.channels, queue)) {
+    fn clients(&self, counts: impl Fn(&Listener) -> bool) -> Vec<ConnectedClient> {
+        let mut clients: BTreeMap<String, ConnectedClient> = BTreeMap::new();
+        for session in self.live.values().filter(|session| session.client.is_here && counts(session)) {
             let worker = session.client.name();
-            let client = clients.entry(worker.clone()).or_insert(ListeningClient {
+            let client = clients.entry(worker.clone()).or_insert(ConnectedClient {
                 worker,
                 sessions: 0,
                 since: session.started,
@@ -449,6 +491,7 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
         seen_at: now,
         claiming,
         is_successor,
+        is_reset: backend.was_reset(),
     })
 }
 
@@ -519,6 +562,37 @@ mod tests {
         let (second, third) = ([backend(2, 21, "app", "")], [backend(3, 33, "app", "")]);
         assert_eq!(times_away(&[&listens, &works, &second, &third]), [1.0, 3.0]);
         assert!(times_away(&[&listens, &[backend(1, 0, "app", "unlisten *")], &second]).is_empty());
+    }
+
+    #[test]
+    fn a_reset_ends_the_listening_and_a_later_listen_is_a_reconnect() {
+        let mut listeners = Listeners::default();
+        for (second, statement, listens) in [
+            (10, "listen a", true),
+            (11, "", true),
+            (12, "DISCARD ALL", false),
+            (13, "", false),
+            (14, "listen a", true),
+        ] {
+            let session = Backend { statement_began: Some(at(second)), ..backend(1, 0, "app", statement) };
+            listeners.update(&[session], at(second));
+            assert_eq!(listeners.ran_listen(1), listens, "after {second} s");
+        }
+        assert_eq!(listeners.replacements_after(0).count(), 1);
+    }
+
+    #[test]
+    fn a_listener_that_ends_alone_is_told_from_a_worker_that_ends() {
+        let listener = backend(1, 0, "app", "listen a");
+        let [idle] = claimer(2, 0, 5);
+        for (left, only_listened) in [(vec![idle.clone()], true), (Vec::new(), false)] {
+            let mut listeners = Listeners::default();
+            listeners.update(&[listener.clone(), idle.clone()], at(30));
+            listeners.update(&left, at(31));
+            let [ended] = &listeners.ended[..] else { panic!("{:?}", listeners.ended) };
+            assert_eq!(ended.only_listened, only_listened);
+            assert_eq!(listeners.has_kept_claimer(&ended.session), only_listened);
+        }
     }
 
     fn claimer(pid: i32, started: i64, claimed: i64) -> [Backend; 1] {

@@ -1,4 +1,4 @@
--- The sessions in $1, and those that have started, mentioned LISTEN or perhaps claimed after $2. pgwake's own listeners and
+-- The sessions in $1, and those that have started, mentioned LISTEN or DISCARD ALL, or perhaps claimed after $2. pgwake's own listeners and
 -- workers are left out, because they report their reconnects.
 -- $3 the signs of claims. $4 says for each whether it's a pattern, or else a name in the statement. $5 the limit.
 -- $6 has the table of each sign. A COMMIT or a pool's reset may hide a claim on any table that the role may change.
@@ -7,7 +7,7 @@ select pid, backend_start, coalesce(host(client_addr), 'the local socket'), {use
        coalesce(datname = current_database(), false), case when mentions then substring(head for 400) end,
        pg_postmaster_start_time(), signs, possible_signs, query_start, like_a_claim
 from (
-  select a.*, head, coalesce(encode(substring(head for 400), 'escape') ilike '%listen%', false) as mentions,
+  select a.*, head, coalesce(encode(substring(head for 400), 'escape') ~* 'listen|discard\s+all', false) as mentions,
          case when may_claim and words like any ($8) then head end as like_a_claim,
          array(select sign from unnest($3::text[], $4::bool[], $7::bool[]) s(sign, is_pattern, is_guess)
                where may_claim

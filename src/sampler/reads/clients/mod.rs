@@ -168,6 +168,7 @@ impl ClientWatch {
             if !self.is_behind_pooler {
                 state.departures.update(queue, &self.listeners, sample);
                 sample.clients.listeners = self.listeners.listening_clients(queue);
+                sample.clients.working = self.listeners.working_clients(queue);
                 state.arrivals.update(&self.listeners.worker_sessions(queue), sample);
             }
             let has_listener = self.listeners.has_listener_of(queue);
@@ -354,7 +355,7 @@ fn has_live_report(sample: &Sample) -> bool {
 fn explain_missing_reports(queue: &Queue, sample: &mut Sample, state: &mut QueueState) {
     state.has_had_reports |= sample.workers.current().is_some_and(|all| !all.is_empty());
     if queue.profile().is_hand_written() && queue.channel().is_none() && sample.workers.is_current() {
-        sample.vitals.fallback_share = not_applicable("this queue has no wake-up channel");
+        sample.vitals.fallback_share = not_applicable("no wake-up channel is known");
     }
     let expects_reports = state.has_had_reports || queue.profile().schema == OWN_SCHEMA;
     let why = match sample.workers.trouble() {

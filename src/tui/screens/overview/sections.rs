@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::budget::RowCount;
+use super::unnamed_holders::{Line, UnnamedHolders};
 use crate::diagnosis::Level;
 use crate::model::WorkerState;
 use crate::text::{count, pad_left};
@@ -53,7 +54,15 @@ pub(super) fn rows_of(ui: Ui<'_>, list: List) -> RowCount {
     RowCount { all: all.min(1_000) as u16, sick: table.ranking.sick.min(1_000) as u16 }
 }
 
-pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
+pub(super) fn rows_of_holders(ui: Ui<'_>, unnamed: &UnnamedHolders) -> RowCount {
+    let named = rows_of(ui, List::Workers);
+    RowCount {
+        all: named.all + unnamed.line_count().min(1_000) as u16,
+        sick: named.sick + u16::from(unnamed.mark.is_some()),
+    }
+}
+
+pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture, unnamed: &UnnamedHolders) {
     use WorkerColumn::{Expiry, Held, Longest, Name, State};
     let mut notes = filter_title(ui, List::Workers);
     notes.extend(ui.app.sample().into_iter().flat_map(|sample| title_note(ui, sample.shown_holders())));
@@ -69,7 +78,31 @@ pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
         graph: row_graphs::of_holder,
         about_others: about_other_workers,
     };
-    section.draw(ui, buf, picture);
+    if unnamed.line_count() == 0 {
+        return section.draw(ui, buf, picture);
+    }
+    if picture.texts.height < 2 || picture.texts.width <= MARK {
+        return;
+    }
+    // The holders that have a name come first, such as a session that keeps its locks.
+    let named = rows_of(ui, List::Workers).all.min(picture.texts.height - 1);
+    let section = Section { columns: &[Name, Held, Longest, State], ..section };
+    let widths = section.widths(ui.app.table(List::Workers), usize::from(picture.texts.width - MARK));
+    if named > 0 {
+        section.draw(ui, buf, Picture { texts: Rect { height: named + 1, ..picture.texts }, ..picture });
+    } else {
+        section.draw_heading(ui, buf, picture, &widths);
+    }
+    let lines = unnamed.lines(ui, usize::from(picture.texts.height - 1 - named));
+    for (y, line) in (picture.texts.y + 1 + named..).zip(lines) {
+        let texts = Rect { y, height: 1, ..picture.texts };
+        let mark = unnamed.mark.filter(|_| matches!(line, Line::Leases));
+        draw_mark(ui, buf, texts, mark);
+        draw_cells(buf, texts, &line.cells(ui, mark, Widths::new(&widths)), &widths);
+        let graph = Rect { y, height: 1, ..picture.graphs };
+        let whole = Rect { x: texts.x + MARK, width: graph.right() - texts.x - MARK, ..texts };
+        line.draw_graph(ui, buf, whole, graph, picture.axis);
+    }
 }
 
 fn about_other_workers(others: &[&WorkerLine]) -> String {
@@ -135,13 +168,7 @@ where
             let line = self.rows[*row];
             let mark = (self.mark)(ui, line);
             draw_mark(ui, buf, line_at(y), mark);
-            let mut x = texts.x + MARK;
-            for (cell, cells) in (self.cells)(ui, line, Widths::new(&widths)).iter().zip(&widths) {
-                if *cells > 0 {
-                    paint::draw_line(buf, x, y, *cells as u16, cell);
-                    x += (cells + GAP) as u16;
-                }
-            }
+            draw_cells(buf, line_at(y), &(self.cells)(ui, line, Widths::new(&widths)), &widths);
             if cursor == Some(*row) {
                 paint::draw_text(buf, texts.x - 1, y, 1, "▶", ui.style(Role::Accent));
                 paint::select(ui, buf, line_at(y));
@@ -263,6 +290,14 @@ where
             let names = Vec::from_iter(shown.iter().map(|row| (self.name)(self.rows[*row])));
             row_graphs::draw(ui, buf, graphs, axis, &(self.graph)(ui, axis, Subject::AllBut(&names)));
         }
+    }
+}
+
+fn draw_cells(buf: &mut Buffer, line: Rect, row: &Cells, widths: &[usize]) {
+    let mut x = line.x + MARK;
+    for (cell, cells) in row.iter().zip(widths).filter(|(_, cells)| **cells > 0) {
+        paint::draw_line(buf, x, line.y, *cells as u16, cell);
+        x += (cells + GAP) as u16;
     }
 }
 

@@ -6,6 +6,7 @@ use ratatui::layout::{Layout, Rect};
 
 use super::lanes::{self, Lanes, Window};
 use super::listeners::Listeners;
+use crate::config::keys::Action;
 use crate::model::ListenState;
 use crate::tui::Ui;
 
@@ -15,6 +16,20 @@ const TIMELINES: u16 = 5;
 /// Why there are no wake-ups to show.
 pub(super) fn why_nothing(ui: Ui<'_>) -> Option<String> {
     let (world, facts) = (ui.app.world(), ui.app.facts()?);
+    if let Some(possible) = facts.possible_channels.as_ref().filter(|_| !world.knows_channel(facts)) {
+        let key = ui.app.keys().key_text(Action::Table);
+        if !possible.is_empty() {
+            let names = possible.join(" or ");
+            return Some(format!(
+                "This queue's channel is unknown. It may be {names}. Press {key} to choose."
+            ));
+        }
+        if facts.channel.is_none() {
+            return Some(format!(
+                "This queue's channel is unknown. No session is seen to use one, so its workers probably poll. Press {key} to name it."
+            ));
+        }
+    }
     let Some(channel) = facts.all_channels().next() else {
         return Some("This queue has no channel for wake-ups, so its workers poll.".to_owned());
     };

@@ -7,10 +7,9 @@ use chrono::{DateTime, Utc};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::diagnosis::ReconnectOf;
 use crate::diagnosis::series::Curve;
-use crate::model::{Quality, Sample, SessionMark};
-use crate::text::{ago, count, counted, fit_middle, pad_left, rate, width};
+use crate::model::{Quality, Sample};
+use crate::text::{ago, channel_after, count, counted, fit_middle, pad_left, rate, width};
 use crate::tui::widgets::figures::{self, Axis, listener_graphs};
 use crate::tui::widgets::reading::empty_list;
 use crate::tui::{Role, Ui, paint};
@@ -30,6 +29,8 @@ struct Listener {
     /// The earliest time at which it's known to have listened.
     since: Option<DateTime<Utc>>,
     left_at: Option<DateTime<Utc>>,
+    /// Whether its client has kept another session.
+    is_still_connected: bool,
     reconnects: Vec<DateTime<Utc>>,
 }
 
@@ -49,17 +50,18 @@ impl Listeners {
     pub(super) fn find(ui: Ui<'_>) -> Self {
         let mut all = Self { by_name: BTreeMap::new(), quality: Quality::Exact };
         let Some((queue, sample)) = ui.app.queue().zip(ui.app.sample()) else { return all };
-        all.add_connected(sample);
+        all.add_connected(sample, &queue.channels);
         let watched_since = queue.reconnects.since.unwrap_or(sample.taken_at);
-        for reconnect in &queue.reconnects.recent {
-            let ReconnectOf::Worker(event) = &reconnect.of else { continue };
+        for (_, event) in queue.reconnects.recent_of_workers() {
             if event.listens {
                 let listener = all.by_name.entry(event.worker.clone()).or_default();
                 listener.reconnects.push(event.at);
             }
         }
         for departure in sample.clients.departures.iter().filter(|departure| departure.listened) {
-            all.by_name.entry(departure.worker.clone()).or_default().left_at = Some(departure.at);
+            let listener = all.by_name.entry(departure.worker.clone()).or_default();
+            listener.left_at = Some(departure.at);
+            listener.is_still_connected = departure.is_still_connected;
         }
         // A client that has left or reconnected was there before, unless pgwake saw it arrive.
         for (name, listener) in &mut all.by_name {
@@ -72,7 +74,7 @@ impl Listeners {
         all
     }
 
-    fn add_connected(&mut self, sample: &Sample) {
+    fn add_connected(&mut self, sample: &Sample, channels: &[String]) {
         for client in &sample.clients.listeners {
             let listener = self.by_name.entry(client.worker.clone()).or_default();
             listener.sessions = client.sessions;
@@ -84,7 +86,9 @@ impl Listeners {
         // The sessions aren't followed behind a pooler.
         for session in sample.sessions.value().into_iter().flatten() {
             let is_other = session.database.is_none() && !session.is_listener_of_pgwake();
-            if is_other && session.marks.contains(&SessionMark::ProbableListener) {
+            let mut statements = session.query.iter().flat_map(|query| query.split(';'));
+            let is_own = |sql| channel_after("listen", sql).is_some_and(|name| channels.contains(&name));
+            if is_other && statements.any(is_own) {
                 let name =
                     if session.application.is_empty() { &session.user } else { &session.application };
                 let listener = self.by_name.entry(name.clone()).or_default();
@@ -158,10 +162,11 @@ impl Listeners {
                 _ if listener.sessions > 0 => {
                     (ui.piece(counted(listener.sessions, "session"), Role::Text), None)
                 }
-                Some(at) if Some(at) == last_seen => (
-                    ui.piece(format!("left {}", ago((server_now - at).as_seconds_f64())), Role::Warn),
-                    last_seen,
-                ),
+                Some(at) if Some(at) == last_seen => {
+                    let verb = if listener.is_still_connected { "ended" } else { "left" };
+                    let text = format!("{verb} {}", ago((server_now - at).as_seconds_f64()));
+                    (ui.piece(text, Role::Warn), last_seen)
+                }
                 _ => (ui.piece("away", Role::Warn), last_seen),
             };
             let reconnects = listener.reconnects.len() as u64;

@@ -210,7 +210,21 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
         Some((_, by)) => format!("{blocks} {}", release_lock::sent_again(by)),
         None => blocks,
     };
+    let doubt = doubt_about(app, session.pid);
     let operation = Operation::End { how, session, blocks };
-    let preview = Some(preview_end(operation.clone()));
-    app.dialog = Some(Dialog::Operation(Box::new(Popup::new(operation, preview))));
+    let mut preview = preview_end(operation.clone());
+    preview.warnings.extend(doubt);
+    app.dialog = Some(Dialog::Operation(Box::new(Popup::new(operation, Some(preview)))));
+}
+
+/// A warning for a session that a problem only suspects.
+fn doubt_about(app: &App, pid: i32) -> Option<String> {
+    let rows = app.problem_lines.iter().flat_map(|row| row.with_consequences());
+    let suspects = rows.map(|row| row.summary.suspects()).find(|pids| pids.contains(&pid))?;
+    let others = Vec::from_iter(suspects.iter().filter(|other| **other != pid).map(i32::to_string));
+    let mut text = "It may be the wrong one: it wasn't seen to run LISTEN".to_owned();
+    if !others.is_empty() {
+        text += &format!(", and pid {} fits as well", others.join(" or "));
+    }
+    Some(text + ".")
 }

@@ -121,15 +121,6 @@ impl TableView {
             }
             Key::Esc | Key::Char('q' | 'e') => return Outcome::Close,
             _ if self.settled_as.is_some() => return Outcome::TooEarly,
-            Key::Enter
-                if self.next.is_some() && !self.is_reading() && !self.needs_answer() && self.can_save() =>
-            {
-                self.is_waiting = true;
-                return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
-            }
-            Key::Char('c') if self.next.is_some() && self.question().is_some() && !self.is_reading() => {
-                self.begin_answer()
-            }
             Key::Up | Key::Char('k') => self.at = self.at.saturating_sub(1),
             Key::Down | Key::Char('j') => self.at = (self.at + 1).min(last),
             // Some terminals keep Ctrl-S for themselves.
@@ -137,6 +128,7 @@ impl TableView {
                 self.saves_next = true
             }
             Key::Ctrl('s') | Key::Char('s') if self.can_save() => {
+                self.is_waiting = true;
                 return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
             }
             Key::Enter if self.is_reading() => return Outcome::TooEarly,

@@ -4,7 +4,7 @@ use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
 use crate::model::{JobRow, JobState, Sample};
-use crate::tui::state::App;
+use crate::tui::state::{App, Screen};
 
 const TIMES: [TypeColumn; 4] =
     [TypeColumn::WaitP50, TypeColumn::WaitP95, TypeColumn::RunP50, TypeColumn::RunP95];
@@ -102,7 +102,11 @@ pub(super) fn of_workers(app: &App) -> Heads {
         (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
         // There, the state has the last claim.
         (lacks_heartbeats(sample) && !app.names_no_workers(), &[WorkerColumn::LastClaim]),
-        (lacks_heartbeats(sample) && app.names_no_workers(), &[WorkerColumn::State]),
+        // The Overview has the clients in that column.
+        (
+            lacks_heartbeats(sample) && app.names_no_workers() && !app.shows(Screen::Overview),
+            &[WorkerColumn::State],
+        ),
         (app.workers.iter().all(|line| line.host().is_none()), &[WorkerColumn::Host]),
         (lacks_reports(sample), &REPORTED),
     ])

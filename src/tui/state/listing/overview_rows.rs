@@ -16,7 +16,7 @@ const LASTING_LOCK_S: f64 = 10.0;
 /// Up to this many rows of a list get a line before anything else grows.
 pub(crate) const FEW_ROWS: usize = 4;
 
-/// The sick workers come first, and the others go by name. A table that names no worker has no such list.
+/// The sick workers come first, and the others go by name. A table that names no worker has other rows in their place.
 pub(super) fn arrange_holders(app: &App, table: &mut Table) {
     let mut rows = Vec::new();
     for (at, line) in app.workers.iter().enumerate().filter(|_| !app.names_no_workers()) {

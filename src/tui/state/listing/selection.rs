@@ -99,6 +99,11 @@ impl Selection {
         *self = Self { key: Some(key), held: true, ..Self::default() };
     }
 
+    /// Selects nothing, until a person moves the cursor.
+    pub(crate) fn clear(&mut self) {
+        *self = Self { is_chosen: true, ..Self::default() };
+    }
+
     /// Puts the cursor on this row, unless a person has put it somewhere.
     pub(super) fn rest_on(&mut self, row: usize, key: RowKey) {
         if !self.is_on_purpose() {
@@ -125,6 +130,7 @@ impl Selection {
         if len == 0 {
             return;
         }
+        let by = if self.key.is_none() && by == 1 { 0 } else { by };
         self.row = self.row.saturating_add_signed(by).min(len - 1);
         self.moved = true;
         self.is_chosen = true;

@@ -204,7 +204,7 @@ pub(super) fn dim(ui: Ui<'_>, role: Role) -> Style {
 /// Dots for the time that was watched, and a stroke for each reconnect.
 fn draw_reconnects(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) {
     let Some((queue, sample)) = ui.app.queue().zip(ui.app.sample()) else { return };
-    if queue.reconnects.total() == 0 && !sample.watches_reconnects() {
+    if queue.reconnects.of_workers == 0 && !sample.watches_reconnects() {
         return;
     }
     for ((x, column), earlier) in (area.x..).zip(axis.read(ui, Curve::Ready)).zip(earlier_claims(ui, axis))
@@ -213,7 +213,7 @@ fn draw_reconnects(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) {
             paint::draw_text(buf, x, area.y, 1, "·", ui.style(Role::Dim));
         }
     }
-    for one in &queue.reconnects.recent {
+    for (one, _) in queue.reconnects.recent_of_workers() {
         if let Some(column) = axis.column_of(one.noticed.as_secs_f64()) {
             paint::draw_text(buf, area.x + column, area.y, 1, "╻", ui.style(Role::Accent));
         }

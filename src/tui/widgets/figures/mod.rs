@@ -6,6 +6,7 @@ mod heights;
 pub(in crate::tui) mod listener_graphs;
 mod lock_band;
 mod marks;
+pub(in crate::tui) mod notify_queue;
 pub(in crate::tui) mod row_graphs;
 mod texts;
 mod time_axis;
@@ -65,7 +66,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
         }
         let height = heights.of(tile);
         let line = Rect { y, height: 1, ..text };
-        draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
+        draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile, heights.has_notify_queue));
         let top = graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
         if tile != Tile::Reconnects {
             lock_band::draw(
@@ -96,6 +97,23 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
             paint::select(ui, buf, line);
         }
         y += height;
+        if tile == Tile::Queue && heights.has_notify_queue {
+            let rule = u16::from(heights.has_rules);
+            y += rule;
+            draw_texts(
+                ui,
+                buf,
+                Rect { y, height: 1, ..text },
+                notify_queue::NAME,
+                &texts::notify_queue(ui),
+            );
+            let top = notify_queue::draw_graph(ui, buf, Rect { y, height: 1, ..plot }, axis);
+            if heights.has_rules {
+                paint::draw_rule(buf, Rect { y: y - rule, height: 1, ..area }, ui.style(border));
+                draw_scale(ui, buf, Rect { y: y - rule, height: 1, ..plot }, &top);
+            }
+            y += 1;
+        }
     }
     marks::draw(ui, buf, Rect { y: area.y, height: 1, ..plot }, axis);
     time_axis::draw(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..plot }, axis.span, &is_rebuilt);

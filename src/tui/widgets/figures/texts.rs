@@ -64,13 +64,14 @@ impl Texts {
     }
 }
 
-pub(super) fn of(ui: Ui<'_>, tile: Tile) -> Texts {
+pub(super) fn of(ui: Ui<'_>, tile: Tile, has_notify_row: bool) -> Texts {
     let Some((facts, assessment)) = ui.app.finding_facts(ui.now).zip(ui.app.assessment(ui.now)) else {
         return Texts { note: Text::none(), ..Texts::unknown() };
     };
     let marks = if ui.app.is_stale(ui.now) { FigureMarks::default() } else { FigureMarks::of(&assessment) };
     match tile {
         Tile::Done => done(ui),
+        Tile::Queue if has_notify_row => waiting_jobs(ui, facts.sample),
         Tile::Queue => queue(ui, facts.sample, marks.notify_queue),
         Tile::Oldest => oldest(ui, facts, marks.oldest),
         Tile::Leases => leases(ui, facts.sample, marks.leases),
@@ -98,6 +99,28 @@ fn queue(ui: Ui<'_>, sample: &Sample, mark: Option<Level>) -> Texts {
         None => Texts::unknown(),
         Some(_) => texts.dated(ui, &counts.ready),
     }
+}
+
+/// Queue without its note on the notification queue.
+fn waiting_jobs(ui: Ui<'_>, sample: &Sample) -> Texts {
+    if sample.counts.ready.value().is_none() {
+        return Texts::unknown();
+    }
+    let others = other_waiting(ui, sample);
+    let note = Text::new((0..=others.len()).rev().map(|parts| others[..parts].join(" · ")), Role::Dim);
+    Texts { note, ..queue(ui, sample, None) }.dated(ui, &sample.counts.ready)
+}
+
+pub(super) fn notify_queue(ui: Ui<'_>) -> Texts {
+    let Some((facts, assessment)) = ui.app.finding_facts(ui.now).zip(ui.app.assessment(ui.now)) else {
+        return Texts::unknown();
+    };
+    let usage = &facts.sample.vitals.queue_usage;
+    let Some(share) = usage.value() else { return Texts::unknown() };
+    let mark = assessment.blamed.notify_queue.filter(|_| !ui.app.is_stale(ui.now));
+    let figure = Text::new([percent(*share)], Role::Text).marked(mark);
+    let limit = format!("limit {:.0}%", facts.limits.queue_usage_warn * 100.0);
+    Texts { figure, note: Text::new([limit], Role::Dim) }.dated(ui, usage)
 }
 
 /// `12 paused`, `3 blocked`, `40 scheduled`.
@@ -218,17 +241,17 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
 
 fn reconnects(ui: Ui<'_>, sample: &Sample) -> Texts {
     let Some(all) = ui.app.queue().map(|queue| &queue.reconnects) else { return Texts::unknown() };
-    let total = count(all.total());
+    let total = count(all.of_workers);
     // Workers that don't report may reconnect unseen.
     let is_whole = sample.vitals.reconnects.exact_value().is_some() && !sample.ways.is_foreign;
-    let figure = match all.total() {
+    let figure = match all.of_workers {
         _ if all.uncertain > 0 => format!("~{total}"),
         _ if is_whole => total,
         0 if !sample.watches_reconnects() => return Texts::unknown(),
         0 => total,
         _ => format!("≥{total}"),
     };
-    let (word, at) = match all.last_at() {
+    let (word, at) = match all.recent_of_workers().map(|(one, _)| one.at).max() {
         Some(last) => ("last", last),
         None => ("since", all.since.unwrap_or(sample.taken_at)),
     };

@@ -78,8 +78,8 @@ async fn a_stuck_lease_is_released_with_three_keys() {
         let mut screen = scene.screen();
         screen.wait_for("r release");
         screen.press("r");
-        screen.wait_for("save, then preview");
-        screen.press("\r");
+        screen.wait_for("Ctrl-S save, then preview");
+        screen.press("\u{13}");
         screen.wait_for("Enter confirm");
         screen.press("\r");
         scene.until(is_released).await;
@@ -103,6 +103,24 @@ async fn an_answer_about_a_state_is_saved_for_other_commands() {
     let status: serde_json::Value = serde_json::from_str(&status.out).expect(&status.err);
     assert_eq!(status["queues"][0]["failed"]["value"], 2);
     assert_ne!(status["queues"][0]["guessed"], true);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_that_arrive_refute_the_note_that_none_waits() {
+    let sql = "create table outbox (id bigserial primary key, payload jsonb, status text not null, lease_token text,
+                 locked_until timestamptz, created_at timestamptz default now(), sent_at timestamptz);
+               insert into outbox (status, sent_at) select 'SENT', now() from generate_series(1, 20)";
+    let scene = Scene::new(support::database().await, sql).await;
+    let mut screen = scene.screen();
+    explain(&mut screen);
+    screen.wait_for("no job waits");
+    let add = "insert into outbox (status) select 'PENDING' from generate_series(1, 55)";
+    scene.db.connect().await.batch_execute(add).await.unwrap();
+    let shown = screen.wait_for(" 55  status");
+    assert!(!shown.contains("no job waits"), "{shown}");
+    save(&mut screen);
+    let saved = fs::read_to_string(scene.home.join(".config/pgwake/profiles/public.outbox.toml")).unwrap();
+    assert!(saved.contains("ready = \"PENDING\"") && !saved.contains("no job waits"), "{saved}");
 }
 
 /// Presses `w`, and answers all that comes before the question for the command.

@@ -60,6 +60,24 @@ async fn beside_a_known_queue_a_guess_is_only_mentioned() {
 }
 
 #[tokio::test]
+async fn a_saved_profile_for_one_table_leaves_the_other_in_status() {
+    let own = Own::new(MAILS).await;
+    own.execute("create table outbox (id bigserial primary key, payload jsonb, created_at timestamptz, published_at timestamptz)")
+        .await;
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(folder.path().join("pgwake/profiles")).unwrap();
+    let suggested = own.ok(&["profile", "suggest", "mail_queue"]);
+    std::fs::write(folder.path().join("pgwake/profiles/mail_queue.toml"), suggested).unwrap();
+    let status = |options: &[&str]| {
+        let args = [&["status", "-d", own.db.conninfo()], options].concat();
+        crate::program::run(&args, &[("XDG_CONFIG_HOME", folder.path().to_str().unwrap())], "").out
+    };
+    let both = status(&[]);
+    assert!(both.contains("\nmail_queue:") && both.contains("outbox (guessed, watching only):"), "{both}");
+    assert!(!status(&["--queue", "mail_queue"]).contains("outbox"));
+}
+
+#[tokio::test]
 async fn a_table_of_statistics_is_not_mentioned() {
     let own = Own { db: migrated().await };
     own.execute(

@@ -329,7 +329,7 @@ async fn a_lock_from_before_the_workers_session_is_remarked_on_and_so_is_its_lea
     terminate(&admin, worker).await;
     wait_until("an event", DEADLINE, async || {
         watch.pass().await;
-        watch.screen('7').contains("mailer on the local socket left").then_some(())
+        watch.screen('7').contains("the listener of mailer on the local socket ended").then_some(())
     })
     .await;
 }

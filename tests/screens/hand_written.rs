@@ -1,0 +1,158 @@
+//! The causes and next steps on a table that an application made itself, and its lease holders if it names none.
+
+use chrono::TimeDelta;
+use pgwake::model::*;
+use pgwake::tui::state::App;
+
+use super::fixtures::*;
+use super::view::{assert_shows, rows, text};
+
+const SIZE: (u16, u16) = (120, 36);
+
+/// The last job succeeded `quiet_s` ago, and jobs have waited since.
+fn outbox(quiet_s: i64, change: impl FnOnce(&mut Sample)) -> App {
+    let mut app = connected(setup());
+    let mut s = quiet(END);
+    let at = s.taken_at;
+    s.ways = Ways { is_foreign: true, is_hand_written: true, may_disconnect: true, ..Ways::default() };
+    s.ways.unrecorded.holders = true;
+    s.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+    s.counts.ready = Reading::exact(quiet_s as u64, at);
+    s.vitals.oldest_ready = Reading::exact((quiet_s > 0).then_some(quiet_s as f64), at);
+    s.activity.pace = Some(Pace {
+        last_progress: Some(at - TimeDelta::seconds(quiet_s)),
+        proof: Some(Proof::RecordedSuccess),
+        longest_pause_s: Some(1.0),
+        had_worker: true,
+        runs: vec![SeenRuns { runs: 100, longest_s: 1.0, last: at, ..SeenRuns::default() }],
+        ..Pace::default()
+    });
+    change(&mut s);
+    send(&mut app, END as f64, Message::Sample(Box::new(s)));
+    app
+}
+
+fn hold_one(s: &mut Sample, held_s: i64, left_s: i64) {
+    let lease = Lease { job_type: String::new(), attempts: Some(0), ..lease(END, 7, "", held_s, left_s) };
+    hold(s, vec![lease], &[]);
+}
+
+fn rescued_by(s: &mut Sample, by: &str) {
+    s.ways.rescue = Some(toml::from_str(&format!("by = '{by}'")).unwrap());
+}
+
+fn verdict(app: &App) -> String {
+    rows(app, SIZE)[2..5].join("\n")
+}
+
+#[test]
+fn the_leases_of_a_hung_relay_expire_as_a_consequence() {
+    for (held_s, left_s) in [(100, 20), (100, -40), (200, -150)] {
+        let shown = verdict(&outbox(100, |s| hold_one(s, held_s, left_s)));
+        assert!(shown.contains("restart the workers") && !shown.contains("release"), "{shown}");
+    }
+}
+
+#[test]
+fn an_expired_lease_is_released_while_workers_work_or_where_no_claim_takes_it() {
+    let beside_work = outbox(0, |s| hold_one(s, 100, -40));
+    let without_claim = outbox(100, |s| {
+        hold_one(s, 100, -40);
+        rescued_by(s, "nobody");
+    });
+    for shown in [verdict(&beside_work), verdict(&without_claim)] {
+        assert!(shown.contains("leases stay expired") && shown.contains("r release"), "{shown}");
+    }
+}
+
+#[test]
+fn a_killed_relays_job_says_when_another_takes_it() {
+    for (rescuer, words) in [(None, "a worker may take it then"), (Some("claim"), "a worker takes it then")]
+    {
+        let shown = verdict(&outbox(0, |s| {
+            hold_one(s, 80, 40);
+            rescuer.into_iter().for_each(|by| rescued_by(s, by));
+        }));
+        assert!(shown.contains(&format!("its lease ends in 40s, and {words}")), "{shown}");
+        assert!(!shown.contains("warns in") && !shown.contains("release"), "{shown}");
+    }
+}
+
+#[test]
+fn no_takeover_is_promised_without_a_claim_that_would_do_it() {
+    let nobody_claims = outbox(50, |s| hold_one(s, 80, 40));
+    let nobody_frees = outbox(0, |s| {
+        hold_one(s, 80, 40);
+        rescued_by(s, "nobody");
+    });
+    for shown in [verdict(&nobody_claims), verdict(&nobody_frees)] {
+        assert!(!shown.contains("lease ends") && !shown.contains("healthy"), "{shown}");
+    }
+}
+
+fn with_failed_first(quiet_s: i64, failed: FailedFirst) -> App {
+    outbox(quiet_s, |s| {
+        let all = Outcomes { error: Some("broker unreachable".to_owned()), ..Outcomes::default() };
+        s.activity.attempts = Reading::exact(Attempts { all, ..Attempts::default() }, s.taken_at);
+        s.activity.failed_first = Some(failed);
+    })
+}
+
+#[test]
+fn undated_failures_at_the_front_name_both_causes() {
+    let undated = FailedFirst { jobs: 20, failed_within_s: Some(380.0), ..FailedFirst::default() };
+    let app = with_failed_first(400, undated);
+    let sentence =
+        "the first 20 jobs failed: broker unreachable. pgwake can't tell whether they're still tried";
+    assert_shows(&app, SIZE, &["✖ no job succeeds", sentence, "check that error, then the workers"]);
+
+    let rising = FailedFirst { failed_within_s: Some(5.0), is_dated: true, ..undated };
+    assert_shows(
+        &with_failed_first(400, rising),
+        SIZE,
+        &["the first 20 jobs keep failing: broker unreachable"],
+    );
+    for left_alone in
+        [FailedFirst { is_dated: true, ..undated }, FailedFirst { watched_s: 350.0, ..undated }]
+    {
+        assert_shows(&with_failed_first(400, left_alone), SIZE, &["✖ no job starts"]);
+    }
+    assert_shows(&with_failed_first(0, undated), SIZE, &["✔ healthy"]);
+}
+
+#[test]
+fn a_table_without_a_holders_column_has_its_leases_in_one_row_and_then_its_clients() {
+    let app = outbox(0, |s| {
+        hold(s, vec![lease(END, 1, "lease 0b1c", 9, 60), lease(END, 2, "lease 77aa", 1, 60)], &[]);
+        let since = s.taken_at - TimeDelta::hours(1);
+        s.clients.working =
+            vec![ConnectedClient { worker: "relay-a on web".to_owned(), sessions: 1, since }];
+        let left = |worker: &str, is_still_connected| Departure {
+            worker: worker.to_owned(),
+            at: s.taken_at - TimeDelta::seconds(20),
+            is_still_connected,
+            ..Departure::default()
+        };
+        s.clients.departures = vec![left("relay-a on web", true), left("relay-b on web", false)];
+    });
+    let shown = rows(&app, SIZE);
+    let first = shown.iter().position(|row| row.contains("Lease holders")).unwrap() + 1;
+    let words = |row: &String| Vec::from_iter(row.split_whitespace()).join(" ");
+    let expected =
+        ["│ not recorded 2 9.0s", "│ relay-a on web connected — —", "│ relay-b on web left 20s ago — —"];
+    for (row, start) in shown[first..].iter().zip(expected) {
+        assert!(words(row).starts_with(start), "{shown:#?}");
+    }
+    assert_shows(&app, (80, 24), &["not recorded", "relay-a on web"]);
+}
+
+#[test]
+fn the_section_says_why_it_has_no_client_and_needs_leases() {
+    assert_shows(&outbox(0, |_| {}), SIZE, &["not recorded", "no session was seen to claim or listen"]);
+    let unknown = |why: &str| Reading::unknown(Trouble::NotApplicable(why.to_owned()));
+    let behind_pooler = outbox(0, |s| s.clients.followed = unknown("a pooler hides them"));
+    assert_shows(&behind_pooler, SIZE, &["no client is known: a pooler hides them"]);
+    let without_leases = outbox(0, |s| s.counts.running = unknown("no column marks running jobs"));
+    assert!(!text(&without_leases, SIZE).contains("Lease holders"));
+    assert!(!text(&outbox(0, |s| s.ways.unrecorded.holders = false), SIZE).contains("not recorded"));
+}
