@@ -1,5 +1,8 @@
 //! A whole shift on each table. `PGWAKE_SHIFT_SEED=7` plays the episodes in other orders.
 
+mod both_tables;
+mod shop;
+
 use crate::shifts::tables::{DELETING, JOBS, LEASED_OUTBOX, PLAIN_OUTBOX};
 use crate::shifts::{Episode, Plan, orders, play};
 
