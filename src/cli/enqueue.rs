@@ -102,15 +102,15 @@ async fn add(queue: &Queue, session: &Session, jobs: &[NewJob]) -> Result<Vec<St
 
 /// Nothing asks before a job is added, so an application's table has to be named.
 fn choose_queue(connect: &Connect, mut queues: Vec<Queue>) -> Result<Queue, Failure> {
-    if let Some(library) = queues[0].profile().library_name()
-        && queues.iter().all(|queue| queue.profile().library_name().is_some())
+    if let Some(library) = queues[0].library_name()
+        && queues.iter().all(|queue| queue.library_name().is_some())
     {
         return Err(Failure::failed(format!(
             "can't add jobs to queue {}: use the client of {library} for that",
             queues[0].name()
         )));
     }
-    queues.retain(|queue| queue.profile().library_name().is_none());
+    queues.retain(|queue| queue.library_name().is_none());
     let is_own = |queue: &Queue| queue.profile().schema == "pgwake";
     if let Some(at) = queues.iter().position(|queue| is_own(queue) && queue.profile().table == "jobs") {
         return Ok(queues.swap_remove(at));

@@ -67,7 +67,7 @@ pub(super) async fn run(connect: &Connect, args: ProfileArgs) -> Outcome {
 }
 
 fn offered_actions(p: &Profile) -> String {
-    let Some(library) = &p.library else {
+    let Some(library) = p.library() else {
         return format!(
             "{}release, retry, give up, run now",
             if p.has_words_for_work() { "work, " } else { "" }
@@ -266,10 +266,10 @@ fn as_json(queue: &Queue, statements: &[CheckedStatement], writes: &WriteReview)
     let profile = queue.profile();
     json!({
         "queue": queue.name(),
-        "library": profile.library_name(),
+        "library": queue.library_name(),
         "relation": profile.relation(),
         "channel": queue.channel(),
-        "fencing": profile.fencing.verdict(),
+        "fencing": profile.fencing().verdict(),
         "cannot": limits(queue),
         "write_warnings": writes.warnings,
         "writes_unchecked": writes.unchecked,
@@ -281,7 +281,7 @@ fn as_json(queue: &Queue, statements: &[CheckedStatement], writes: &WriteReview)
 async fn report_mistakes(session: &Session, profiles: &[Profile], is_json: bool) -> Outcome {
     let mut found = 0;
     for profile in profiles.iter().filter(|profile| !profile.optional) {
-        let mistakes = match profile.library.as_ref().and_then(|library| library.unresolved_piece()) {
+        let mistakes = match profile.library().and_then(|library| library.unresolved_piece()) {
             Some(piece) => vec![clean(&piece)],
             None => queue::find_mistakes(session, profile).await?,
         };
@@ -310,7 +310,7 @@ fn limits(queue: &Queue) -> Vec<String> {
     let mut out: Vec<String> = queue
         .missing_figures()
         .all()
-        .map(|(part, why)| format!("{}: {}", part.key(), why.split("; add: ").next().unwrap_or(why)))
+        .map(|(part, lack)| format!("{}: {}", part.key(), lack.reason))
         .collect();
     let refusals = JobAction::ALL.into_iter().filter_map(|a| queue.action_refusal(a));
     out.extend(refusals.map(|why| why.strip_prefix("cannot ").unwrap_or(&why).to_owned()));
@@ -319,7 +319,7 @@ fn limits(queue: &Queue) -> Vec<String> {
     } else if let Some(why) = queue.work_refusal() {
         out.push(format!("work: {why}"));
     }
-    out.extend(queue.profile().library.iter().flat_map(|l| l.limits.clone()));
+    out.extend(queue.profile().library().into_iter().flat_map(|l| l.limits.clone()));
     out.iter().map(|line| clean(line)).collect()
 }
 
@@ -337,12 +337,8 @@ fn summary(
     let refused: Vec<String> =
         refused.map(|(name, why)| format!("  ✖ {name} doesn't work: {why}\n")).collect();
     let slow: Vec<&str> = statements.iter().filter(|s| s.flaw.is_some()).map(|s| s.name.as_str()).collect();
-    let mut indexes: BTreeSet<&str> = queue
-        .missing_figures()
-        .unindexed()
-        .filter_map(|(_, why)| why.split_once("; add: "))
-        .map(|(_, sql)| sql)
-        .collect();
+    let mut indexes: BTreeSet<&str> =
+        queue.missing_figures().unindexed().filter_map(|(_, lack)| lack.index.as_deref()).collect();
     let mut out = format!("{}  {}\n{}", queue.name(), clean(&p.relation()), refused.concat());
     out.extend(
         in_no_state
@@ -383,7 +379,7 @@ fn summary(
     let channel = queue.channel().map_or_else(|| "none, so there are no wake-ups".to_owned(), clean);
     out += &format!(
         "  channel   {channel}\n  fencing   {}\n",
-        clean(p.late_result().filter(|_| p.is_of_application()).unwrap_or(p.fencing.verdict()))
+        clean(p.late_result().filter(|_| p.is_of_application()).unwrap_or(p.fencing().verdict()))
     );
     out.extend(writes.unchecked.iter().map(|why| format!("  writes    {why}\n")));
     out.extend(limits(queue).iter().map(|line| format!("  cannot    {line}\n")));

@@ -40,7 +40,7 @@ pub(super) async fn role(session: &Session) -> Result<Check, Error> {
 /// The statements that let the role watch a queue that it can't open. Empty if it lacks no right.
 pub(super) async fn of_closed_queue(session: &Session, profile: &Profile) -> Result<Vec<Check>, Error> {
     let role = Role::read(session).await?;
-    let tables = tables_to_watch(session, &[profile]).await?;
+    let tables = tables_to_watch(session, profile, None).await?;
     if tables.iter().all(|table| table.is_granted && table.closed_schema.is_none()) {
         return Ok(Vec::new());
     }
@@ -61,8 +61,8 @@ pub(super) async fn of_open_queue(
     queue: &Queue,
     unfitted: &Profile,
 ) -> Result<Vec<Check>, Error> {
-    let profiles = [queue.profile(), unfitted];
-    let (role, tables) = tokio::try_join!(Role::read(session), tables_to_watch(session, &profiles))?;
+    let (role, tables) =
+        tokio::try_join!(Role::read(session), tables_to_watch(session, unfitted, Some(queue)))?;
     let mut grants = role.grants(&tables);
     let lacks_tables = !grants.is_empty();
     let closed = tables.iter().flat_map(|table| &table.closed_sequences);
@@ -73,7 +73,7 @@ pub(super) async fn of_open_queue(
     let can_watch = grants.is_empty();
     let check = if can_watch {
         to_act(session, queue, unfitted, &role).await?
-    } else if queue.profile().library.is_none() {
+    } else if !queue.is_watched_through_sql() {
         role.cannot_watch().sql_all(grants)
     } else {
         let lack = match lacks_tables {
@@ -85,7 +85,7 @@ pub(super) async fn of_open_queue(
             .sql_all(grants)
     };
     let mut checks = vec![check, role.row_security(&tables)];
-    if can_watch && queue.profile().library.is_none() && !queue.profile().is_hand_written() {
+    if can_watch && !queue.is_watched_through_sql() && !queue.profile().is_hand_written() {
         checks.extend(to_drain(session, queue, &role).await?);
     }
     Ok(checks)
@@ -106,15 +106,20 @@ async fn to_drain(session: &Session, queue: &Queue, role: &Role) -> Result<Optio
     Ok(Some(check.advice("only to run jobs with w or pgwake work, ask the owner to run").sql_all(sql)))
 }
 
-/// The profiles are of the same table.
-async fn tables_to_watch(session: &Session, profiles: &[&Profile]) -> Result<Vec<TableRight>, Error> {
-    let mut used = mentions(&profiles[0].relation(), None);
-    for library in profiles.iter().filter_map(|profile| profile.library.as_ref()) {
-        used.extend(mentions(&library.reading_sql(), None));
+/// The tables that the profile reads, and its queue if that's open.
+async fn tables_to_watch(
+    session: &Session,
+    profile: &Profile,
+    queue: Option<&Queue>,
+) -> Result<Vec<TableRight>, Error> {
+    let mut used = mentions(&profile.relation(), None);
+    let of_profile = profile.library().map(|library| library.reading_sql());
+    for sql in queue.and_then(Queue::reading_sql).into_iter().chain(of_profile) {
+        used.extend(mentions(&sql, None));
     }
     used.extend(in_pgwake(READ_TABLES, Verb::Select));
     used.retain(|it| it.verb == Verb::Select);
-    rights::of_tables(session, profiles[0], &used, None).await
+    rights::of_tables(session, queue.map_or(profile, Queue::profile), &used, None).await
 }
 
 async fn to_act(session: &Session, queue: &Queue, unfitted: &Profile, role: &Role) -> Result<Check, Error> {
@@ -127,7 +132,7 @@ async fn to_act(session: &Session, queue: &Queue, unfitted: &Profile, role: &Rol
     };
     let mut used: BTreeSet<Mention> = changes.sql.iter().flat_map(|sql| mentions(sql, None)).collect();
     // An action may look at a table only if the role may read it, and is safer then.
-    let all_sql = unfitted.library.as_deref().map(Library::all_sql).unwrap_or_default();
+    let all_sql = unfitted.library().map(Library::all_sql).unwrap_or_default();
     used.extend(mentions(&all_sql, None).into_iter().filter(|it| it.verb == Verb::Select));
     used.extend(in_pgwake(AUDIT_TABLES, Verb::Insert));
     let rights = rights::of_changes(session, queue.profile(), used, changes.columns.as_deref()).await?;

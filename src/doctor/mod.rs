@@ -104,7 +104,7 @@ fn checks_of_queue<'a>(
     unfitted: &'a Profile,
     worker: &'a config::WorkerSettings,
 ) -> Vec<Planned<'a>> {
-    let is_plain = queue.profile().library.is_none();
+    let is_plain = !queue.is_watched_through_sql();
     let mut all = vec![check("grants", grants::of_open_queue(session, queue, unfitted))];
     if is_plain {
         all.push(check("claim index", queue_checks::claim_index(session, queue)));
@@ -184,7 +184,7 @@ impl Checks<'_> {
         let mut queues = Vec::new();
         let mut denials = Vec::new();
         let (mut searched, own): (Vec<Profile>, Vec<Profile>) =
-            profiles.into_iter().partition(|p| p.library.is_some());
+            profiles.into_iter().partition(|p| p.is_written_in_sql());
         for profile in own {
             if self.lost.is_some() {
                 break;

@@ -18,7 +18,7 @@ pub(super) enum Owner<'a> {
 impl<'a> Owner<'a> {
     pub(super) fn of(queue: &'a Queue) -> Self {
         let profile = queue.profile();
-        match profile.library_name() {
+        match queue.library_name() {
             None => Self::Pgwake,
             Some(_) if profile.is_of_application() => Self::Application,
             Some(name) => Self::Library(name),

@@ -197,7 +197,7 @@ pub(super) async fn workers(session: &Session, queue: &Queue) -> Result<Check, E
 
 pub(super) async fn leases(session: &Session, queue: &Queue) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "leases";
-    if !queue.profile().has_lease() {
+    if !queue.has_lease() {
         return Ok(vec![
             Check::warn(CHECK, "the table has no lease: a job whose worker crashes never runs again")
                 .advice("reset such jobs by hand, or add a lease column and name it in the profile"),
@@ -227,10 +227,10 @@ pub(super) async fn library_indexes(queue: &Queue) -> Result<Vec<Check>, Error> 
             format!("{} {verb} to be estimated from the table's pages: {why}", parts.join(", ")),
         )
     };
-    for (part, why) in queue.missing_figures().unindexed() {
-        match why.split_once("; add: ") {
-            Some((why, sql)) => by_fix.entry(sql).or_insert((Vec::new(), why)).0.push(part.key()),
-            None => out.push(estimated(&[part.key()], why)),
+    for (part, lack) in queue.missing_figures().unindexed() {
+        match &lack.index {
+            Some(sql) => by_fix.entry(sql).or_insert((Vec::new(), &lack.reason)).0.push(part.key()),
+            None => out.push(estimated(&[part.key()], &lack.reason)),
         }
     }
     for (sql, (parts, why)) in by_fix {

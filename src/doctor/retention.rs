@@ -24,7 +24,7 @@ pub(super) async fn retention(
     worker: &config::WorkerSettings,
 ) -> Result<Vec<Check>, Error> {
     let Some(jobs) = queue.estimate_old_jobs(session, OLD_DAYS).await? else { return Ok(Vec::new()) };
-    let library = queue.profile().library_name();
+    let library = queue.library_name();
     let share = jobs.old as f64 / jobs.rows.max(1) as f64;
     let (rows, old) = (count(jobs.rows), percent(share));
     let text = format!("~{old} of ~{rows} rows are jobs that finished over {OLD_DAYS} days ago");

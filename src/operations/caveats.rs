@@ -27,7 +27,9 @@ pub(super) async fn untrusted_code(session: &Session, queue: &Queue) -> Result<V
 pub(super) fn late_result(queue: &Queue) -> Option<String> {
     let profile = queue.profile();
     let own = profile.late_result().map(clean);
-    own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
+    own.or_else(|| {
+        (!profile.fencing().ignores_late_results()).then(|| profile.fencing().verdict().to_owned())
+    })
 }
 
 /// Says that released leases may only have seemed expired. Those that the user has confirmed as live need no note.
@@ -38,7 +40,7 @@ pub(super) fn lease_assumption(preview: &Preview) -> Option<&String> {
 
 /// A warning unless every statement for these jobs was run beside the library's own operation.
 pub(super) fn comparison(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -> Option<String> {
-    let library = queue.profile().library_name()?;
+    let library = queue.library_name()?;
     let has = |compared| {
         jobs.iter().any(|job| queue.case(ActionCase::of(action, job.state)).compared == compared)
     };

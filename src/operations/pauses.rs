@@ -22,7 +22,7 @@ impl Operator {
     ) -> Result<Preview, QueueError> {
         let (session, queue) = self.open_queue(name).await?;
         let Some(table) = queue.pauses_table() else {
-            let why = match (queue.profile().schema.as_str(), queue.profile().library_name()) {
+            let why = match (queue.profile().schema.as_str(), queue.library_name()) {
                 ("pgwake", _) => "the schema is too old for pauses; run pgwake migrate".to_owned(),
                 (_, Some(library)) => format!(
                     "pgwake can't pause {library}; use the library's own pause, or stop its workers"

@@ -37,7 +37,7 @@ pub(super) async fn add_warnings(
     let late_result = super::caveats::late_result(scene.queue);
     let has_passed_end = leases.iter().any(|lease| lease.expires.is_none_or(|at| at <= scene.now));
     let assumed_end = scene.doubt.assumed_end.clone().filter(|_| has_passed_end);
-    let assumption = scene.queue.profile().lease_assumption();
+    let assumption = scene.queue.lease_assumption();
     preview.release = Some(Release { leases, late_result, assumption, assumed_end, warnings: 0 });
     word_warnings(preview);
     preview.warnings.extend(super::idle_queue::warning(scene).await?);

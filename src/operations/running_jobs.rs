@@ -27,7 +27,7 @@ pub(super) fn warnings(queue: &Queue, preview: &Preview) -> Vec<String> {
     }
     // A library's profile says in the effect what becomes of that result.
     let profile = queue.profile();
-    if profile.library.is_none() && !profile.fencing.ignores_late_results() {
+    if !queue.is_watched_through_sql() && !profile.fencing().ignores_late_results() {
         warnings.push("A result that its worker records later may still count.".to_owned());
     }
     if !preview.jobs.iter().all(|job| queue.is_saved_for_undo(job)) {

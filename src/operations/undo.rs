@@ -19,7 +19,7 @@ pub(super) fn limit(queue: &Queue, has_folder: bool) -> Option<String> {
     if !queue.has_undo() {
         return Some(format!(
             "pgwake can't undo this in {}'s tables",
-            queue.profile().library_name().unwrap_or("the application")
+            queue.library_name().unwrap_or("the application")
         ));
     }
     if !has_folder {

@@ -72,7 +72,7 @@ pub use work::Job;
 
 use crate::model::{JobAction, QueueFacts, WriteNeed};
 use crate::text::clean;
-use profile::{Doubt, Library, Profile};
+use profile::{Doubt, Library, Profile, WorkTable};
 
 /// Number of queues whose statements are sent at once. A statement's time limit includes the wait for those before it.
 pub(crate) const BATCH: usize = 64;
@@ -113,7 +113,8 @@ pub(crate) struct ReadFrom {
 #[derive(Debug)]
 struct Inner {
     profile: Profile,
-    /// The table described in SQL. For a plain profile, it's derived from the column names.
+    channels: discover::Channels,
+    /// The table described in SQL: the profile's own, fitted to this database, or derived from its columns.
     library: Library,
     description: sql::Description,
     records: observe::Records,
@@ -180,10 +181,25 @@ impl Queue {
         &self.inner.profile
     }
 
+    /// Whether its figures and actions come from SQL, which its profile has or which was derived from that. If not, the table
+    /// is plain, and pgwake's own statements fit it.
+    pub(crate) fn is_watched_through_sql(&self) -> bool {
+        self.inner.types.is_watched_through_sql()
+    }
+
+    fn plain_table(&self) -> Option<WorkTable<'_>> {
+        self.inner.types.plain_table(self.profile())
+    }
+
+    /// A library's name, or "the application". `None` for a plain table.
+    pub(crate) fn library_name(&self) -> Option<&str> {
+        self.is_watched_through_sql().then_some(&self.inner.library.library)
+    }
+
     /// A copy of this queue whose figures skip jobs before the given marks. Other libraries' tables ignore the marks.
     #[must_use]
     pub fn reading_from(&self, read_from: ReadFrom) -> Self {
-        let read_from = if self.profile().library.is_some() { ReadFrom::default() } else { read_from };
+        let read_from = if self.is_watched_through_sql() { ReadFrom::default() } else { read_from };
         Self { read_from, ..self.clone() }
     }
 
@@ -193,8 +209,8 @@ impl Queue {
     }
 
     pub fn channels(&self) -> impl Iterator<Item = &str> {
-        let p = &self.inner.profile;
-        p.channel.iter().chain(&p.also).map(String::as_str)
+        let channels = &self.inner.channels;
+        channels.main.iter().chain(&channels.others).map(String::as_str)
     }
 
     pub fn wake_refusal(&self) -> Option<String> {
@@ -206,19 +222,19 @@ impl Queue {
             return Some(why.to_owned());
         }
         let payload = &self.inner.description.wake_payload;
-        let library = self.profile().library_name().filter(|_| payload.is_none())?;
+        let library = self.library_name().filter(|_| payload.is_none())?;
         Some(format!(
             "{library} workers expect a wake-up to name a job or a queue, so pgwake can't send one"
         ))
     }
 
     pub fn channel(&self) -> Option<&str> {
-        self.inner.profile.channel.as_deref()
+        self.inner.channels.main.as_deref()
     }
 
     /// A warning, if it has more channels than pgwake listens on.
     pub(crate) fn describe_cut_channels(&self) -> Option<String> {
-        let most = self.inner.completed.channels_cut_at?;
+        let most = self.inner.channels.cut_at?;
         Some(format!(
             "the list of channels of {} is cut at {most}, so wake-ups on the others aren't counted",
             self.name()
@@ -227,13 +243,12 @@ impl Queue {
 
     /// Whether pgwake is still looking for its channel.
     pub(crate) fn lacks_channel(&self) -> bool {
-        self.inner.completed.is_channel_assumed
-            || self.channel().is_none() && self.profile().seeks_channel()
+        self.inner.channels.is_assumed || self.channel().is_none() && self.profile().seeks_channel()
     }
 
     /// The channels in use that may be its own, while it lacks one.
     pub(crate) fn possible_channels(&self) -> &[String] {
-        &self.inner.completed.possible_channels
+        &self.inner.channels.possible
     }
 
     /// Whether it raises no alert until a row is known to have been deleted.
@@ -281,13 +296,13 @@ impl Queue {
         QueueFacts {
             name: p.name.clone(),
             relation: clean(&p.relation()),
-            channel: p.channel.as_deref().map(clean),
+            channel: self.channel().map(clean),
             channels: self.channels().map(clean).collect(),
-            library: p.library_name().map(str::to_owned),
+            library: self.library_name().map(str::to_owned),
             work: self.work_facts(),
             is_guessed: p.is_guessed(),
             asks_before: self.asks_before(),
-            is_channel_assumed: self.inner.completed.is_channel_assumed,
+            is_channel_assumed: self.inner.channels.is_assumed,
             possible_channels: self
                 .lacks_channel()
                 .then(|| self.possible_channels().iter().map(|name| clean(name)).collect()),
@@ -296,8 +311,7 @@ impl Queue {
 
     /// The writes for which the profile leaves something open.
     fn asks_before(&self) -> Vec<WriteNeed> {
-        let Some(layout) = self.profile().layout.as_ref().filter(|_| self.profile().is_hand_written())
-        else {
+        let Some(layout) = self.profile().layout().filter(|_| self.profile().is_hand_written()) else {
             return Vec::new();
         };
         let all =
@@ -309,9 +323,9 @@ impl Queue {
 
     /// Whether only a change in the catalog can change how it's read. Channels and time zones may show in the rows.
     pub(crate) fn is_settled(&self) -> bool {
-        let Inner { library, completed, missing, .. } = &*self.inner;
+        let Inner { library, channels, missing, .. } = &*self.inner;
         library.channels_sql.is_none()
-            && !completed.is_channel_assumed
+            && !channels.is_assumed
             && !missing.lacks_zone()
             && !self.may_keep_rows()
     }
@@ -319,7 +333,8 @@ impl Queue {
     /// Whether both read their tables in the same way, so that one can stand for both in two databases.
     pub(crate) fn reads_like(&self, other: &Self) -> bool {
         let (a, b) = (&*self.inner, &*other.inner);
-        (&a.profile, &a.missing, &a.completed.zone) == (&b.profile, &b.missing, &b.completed.zone)
+        (&a.profile.form, &a.profile.only_queue) == (&b.profile.form, &b.profile.only_queue)
+            && (&a.missing, &a.completed.zone) == (&b.missing, &b.completed.zone)
             && self.has_statements_of(other)
     }
 
@@ -341,15 +356,32 @@ impl Queue {
 
     /// Whether both read the same columns as the same times, so that what was seen of single jobs stays true.
     pub(crate) fn has_times_of(&self, other: &Self) -> bool {
-        let (Some(a), Some(b)) = (&self.profile().layout, &other.profile().layout) else { return false };
+        let (Some(a), Some(b)) = (self.profile().layout(), other.profile().layout()) else { return false };
         let have_same_clocks =
             a.times.iter().all(|(name, how)| b.times.get(name).is_none_or(|other| other == how));
         have_same_clocks && a.zone == b.zone && a.all(profile::Role::RunAt) == b.all(profile::Role::RunAt)
     }
 
-    /// Whether a table is this queue's own, or another one of its library.
+    /// Whether a table is this queue's own, or another one of its library. A library has a schema to itself, or its
+    /// tables begin with the same word, or its SQL mentions them.
     pub(crate) fn has_table(&self, schema: &str, table: &str) -> bool {
-        self.profile().has_table(schema, table)
+        let Inner { profile, library, .. } = &*self.inner;
+        if profile.schema != schema || profile.table == table {
+            return profile.schema == schema;
+        }
+        if profile.is_of_application() {
+            return false;
+        }
+        let has_prefix =
+            profile.table.split_once('_').is_some_and(|(word, _)| table.starts_with(&format!("{word}_")));
+        let is_mentioned =
+            || serde_json::to_string(library).is_ok_and(|sql| sql.contains(&format!(".{table} ")));
+        schema != "public" || has_prefix || is_mentioned()
+    }
+
+    /// All SQL that watching it may run. A plain table has none about other tables.
+    pub(crate) fn reading_sql(&self) -> Option<String> {
+        self.is_watched_through_sql().then(|| self.inner.library.reading_sql())
     }
 
     /// Figures that can't be shown, each with the reason and the index to add.

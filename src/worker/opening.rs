@@ -169,8 +169,7 @@ fn ensure_workable(
     keep: Option<Duration>,
 ) -> Result<(), WorkerError> {
     let name = queue.name().to_owned();
-    let profile = queue.work_profile();
-    let relation = profile.relation();
+    let relation = queue.profile().relation();
     let why = if let Some(why) = queue.work_refusal() {
         why
     } else if queue.locks_rows() && !queue.profile().is_hand_written() {
@@ -191,7 +190,7 @@ fn ensure_workable(
         keep.filter(|keep| !keep.is_zero()).and_then(|_| queue.retention_problem())
     {
         format!("cannot delete old jobs, because {problem}; correct the profile, or use keep = \"forever\"")
-    } else if !handler.types().is_empty() && profile.columns.job_type.is_none() {
+    } else if !handler.types().is_empty() && !queue.has_type_column() {
         "its profile has no column for job types; leave out --type, and types in the configuration"
             .to_owned()
     } else if handler.is_practice() && !queue.is_scratch() {

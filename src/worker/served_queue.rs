@@ -213,7 +213,7 @@ impl ServedQueue {
 
     /// Whether every claim gets a token that no other claim has.
     pub(super) fn has_unique_tokens(&self) -> bool {
-        self.queue.profile().columns.lease_token.is_some() && !self.queue.may_repeat_ids()
+        self.queue.has_token_column() && !self.queue.may_repeat_ids()
     }
 
     /// Replaces the list of paused job types. Resuming starts a thorough scan, since the jobs may be below the mark.

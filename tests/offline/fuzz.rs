@@ -191,7 +191,8 @@ proptest! {
         all["columns"].as_table_mut().unwrap()["id"] = id.clone().into();
         all["states"].as_table_mut().unwrap()["ready"] = ready.clone().into();
         let p = Profile::parse(&all.to_string(), "x").unwrap();
-        prop_assert_eq!((p.schema, p.table, p.columns.id, p.states.ready), (schema, table, id, ready));
+        prop_assert_eq!((p.column("id"), p.word("ready")), (Some(&*id), Some(&*ready)));
+        prop_assert_eq!((p.schema, p.table), (schema, table));
     }
 
     #[test]

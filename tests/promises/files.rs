@@ -94,7 +94,7 @@ fn with_common_keys(profile: &Profile, mut rest: Value) -> Value {
     rest["schema"] = json!(profile.schema);
     rest["table"] = json!(profile.table);
     rest["channel"] = json!(profile.channel);
-    rest["fencing"] = json!(profile.fencing);
+    rest["fencing"] = json!(profile.fencing());
     rest
 }
 
@@ -103,13 +103,16 @@ async fn the_profile_of_a_table_keeps_its_values_and_works() {
     for commit in commits_with("table.toml") {
         let text = read(commit, "table.toml");
         let profile = Profile::parse(&text, commit).unwrap();
-        let s = &profile.states;
-        let today = json!({
-            "attempts_count": format!("{:?}", profile.attempts_count).to_lowercase(),
-            "columns": profile.columns,
-            "states": { "ready": s.ready, "running": s.running, "done": s.done, "failed": s.failed },
-        });
-        assert_kept(commit, &parse_toml(&text), &with_common_keys(&profile, today));
+        let mut today =
+            json!({ "attempts_count": format!("{:?}", profile.attempts_count()).to_lowercase() });
+        let old = parse_toml(&text);
+        for key in old["columns"].as_object().unwrap().keys() {
+            today["columns"][key] = json!(profile.column(key));
+        }
+        for key in old["states"].as_object().unwrap().keys() {
+            today["states"][key] = json!(profile.word(key));
+        }
+        assert_kept(commit, &old, &with_common_keys(&profile, today));
 
         let (db, file) = (restore(commit, server()).await, private_copy(commit, "table.toml"));
         succeed(&db, &format!("work --profile {} --until-empty -- true", file.path().display()));
@@ -130,7 +133,7 @@ fn the_profile_of_a_library_keeps_its_values() {
             let conditions = rows.as_array().cloned().unwrap_or_else(|| vec![rows.clone()]);
             *rows = conditions.iter().map(|condition| json!({ "where": condition })).collect();
         }
-        assert_kept(commit, &old, &with_common_keys(&profile, json!(profile.library)));
+        assert_kept(commit, &old, &with_common_keys(&profile, json!(profile.library())));
     }
 }
 

@@ -41,8 +41,7 @@ pub fn metrics() -> String {
 /// The page about queue libraries, generated from their profiles.
 pub fn libraries() -> String {
     let all = all_builtin();
-    let libraries: Vec<(&Profile, &Library)> =
-        all.iter().filter_map(|p| Some((p, p.library.as_deref()?))).collect();
+    let libraries: Vec<(&Profile, &Library)> = all.iter().filter_map(|p| Some((p, p.library()?))).collect();
     let mut names: BTreeSet<_> =
         libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect();
     names.remove("awa");

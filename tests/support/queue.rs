@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pgwake::model::{JobAction, JobMatch, Lease, ShownJob};
 use pgwake::postgres::{Conninfo, Options, Purpose, Session};
-use pgwake::queue::profile::{Profile, builtin};
+use pgwake::queue::profile::{BUILTIN, Profile, builtin};
 use pgwake::queue::{self, Audit, Change, ClaimRequest, Job, NewJob, Queue};
 use tokio_postgres::Client;
 
@@ -147,7 +147,7 @@ pub async fn claim_one(session: &Session, queue: &Queue, holder: &str, lease: Du
 /// A job's whole row, as text.
 pub async fn row(client: &Client, queue: &Queue, id: &str) -> String {
     let p = queue.profile();
-    ask(client, &format!("select t from {} t where {}::text = '{id}'", p.relation(), p.id()))
+    ask(client, &format!("select t from {} t where {}::text = '{id}'", p.relation(), column_sql(p, "id")))
         .await
         .unwrap_or_else(|| panic!("no row {id}"))
 }
@@ -247,4 +247,19 @@ pub fn patient(text: &str) -> pgwake::sampler::Setup {
         setup.sampling.probe_timeout = Duration::from_secs(8);
     }
     setup
+}
+
+/// A built-in profile whose text has each of these changes.
+pub fn changed_profile(name: &str, changes: &[(&str, &str)]) -> Profile {
+    let mut text = BUILTIN.iter().find(|(known, _)| *known == name).unwrap().1.to_owned();
+    for (from, to) in changes {
+        assert!(text.contains(from), "{name} has no {from}");
+        text = text.replacen(from, to, 1);
+    }
+    Profile::parse(&text, name).unwrap()
+}
+
+/// The column under this key of the profile, for a row `t`.
+pub fn column_sql(profile: &Profile, key: &str) -> String {
+    format!("t.{}", pgwake::text::quote_ident(profile.column(key).unwrap()))
 }

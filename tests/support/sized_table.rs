@@ -53,7 +53,7 @@ impl Table {
     pub fn change_profile(&mut self, change: impl Fn(&str) -> String) {
         let Some(name) = self.args.iter_mut().skip_while(|arg| *arg != "--profile").nth(1) else { return };
         let (_, text) = BUILTIN.iter().find(|(builtin, _)| builtin == name).unwrap();
-        if builtin(name).unwrap().unwrap().library.is_some() {
+        if builtin(name).unwrap().unwrap().library().is_some() {
             let file = program::home().join(format!("{}-profile.toml", self.db.name));
             std::fs::write(&file, change(text)).unwrap();
             *name = file.display().to_string();

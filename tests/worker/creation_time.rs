@@ -25,7 +25,8 @@ async fn a_failing_job_backs_off_without_a_change_of_its_creation_time() {
     });
     let (backoff, backoff_max) = (Duration::from_millis(100), Duration::from_millis(400));
     let mut setup = bench.setup(WorkerSettings { backoff, backoff_max, ..settings() });
-    setup.profiles[0].columns.run_at = "created_at".to_owned();
+    setup.profiles[0] =
+        crate::support::queue::changed_profile("jobs", &[("run_at = \"run_at\"", "run_at = 'created_at'")]);
     let worker = Running::start(setup, handler);
     bench.until(1, "it has failed", "select count(*) from pgwake.jobs where status = 'failed'").await;
     assert_eq!(

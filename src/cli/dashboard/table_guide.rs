@@ -157,10 +157,9 @@ impl TableGuide {
         let queue = open.first().ok_or_else(|| Failure::failed("the table is gone"))?;
         let profile = queue.profile();
         // Read the table again, because it may have new words. Its answers are in the profile.
-        let draft = Draft::of_profile(&session, profile).await?.filter(|_| profile.schema != "pgwake");
+        let draft = Draft::of_queue(&session, queue).await?.filter(|_| profile.schema != "pgwake");
         if let Some(mut draft) = draft {
             self.draft(&name).into_iter().for_each(|earlier| draft.keep_reasons(earlier));
-            draft.possible_channels = queue.possible_channels().to_vec();
             self.keep(&name, name.clone(), draft);
         }
         let mut reading = TableReading {
@@ -217,7 +216,7 @@ impl TableGuide {
         let files = crate::cli::options::settings::toml_files_in(&folder)?;
         let is_this = |saved: &Profile| {
             let fits =
-                self.by_table.contains(&queue) && saved.library.is_none() && draft.fit(saved).is_some();
+                self.by_table.contains(&queue) && !saved.is_written_in_sql() && draft.fit(saved).is_some();
             fits || saved.name == queue && saved.relation() == relation
         };
         let path = match files.iter().find_map(|path| Some((path, read(path).filter(is_this)?))) {

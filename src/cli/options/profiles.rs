@@ -84,7 +84,7 @@ pub(in crate::cli) fn known_profiles(config: &LoadedSettings) -> Result<Vec<Prof
 
 fn with_saved(mut known: Vec<Profile>, saved: &[Profile]) -> Vec<Profile> {
     // A table goes to the first profile that fits, so saved ones come before those of the libraries.
-    let mut next = known.iter().take_while(|known| known.library.is_none()).count();
+    let mut next = known.iter().take_while(|known| !known.is_written_in_sql()).count();
     for own in saved.iter().cloned() {
         match known.iter_mut().find(|p| p.name == own.name) {
             Some(place) => *place = own,

@@ -17,8 +17,8 @@ impl Queue {
     pub(crate) fn changes(&self) -> Option<Changes> {
         let library = &self.inner.library;
         let mut parts = Vec::new();
-        let mut columns = self.profile().changed_columns();
-        let mut has_only_columns = self.profile().library.is_none() && !self.profile().is_hand_written();
+        let mut columns = self.plain_table().map(|table| table.changed_columns()).unwrap_or_default();
+        let mut has_only_columns = !self.is_watched_through_sql() && !self.profile().is_hand_written();
         for case in ActionCase::ALL.into_iter().filter(|case| self.case(*case).is_offered()) {
             let action = self.case(case);
             // Every action locks its jobs.
@@ -40,7 +40,7 @@ impl Queue {
             parts
                 .extend([&pauses.pause, &pauses.resume].into_iter().filter(|sql| !sql.is_empty()).cloned());
         }
-        if self.profile().is_hand_written() && self.profile().layout.is_some() {
+        if self.profile().is_hand_written() && !self.profile().is_written_in_sql() {
             // The profile may say how a job ends only once somebody has answered the drain's questions.
             let deletes = self.deletes_done() || library.sources(JobState::Done).is_empty();
             let verb = if deletes { "delete from" } else { "update" };

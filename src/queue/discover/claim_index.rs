@@ -3,6 +3,7 @@
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::plans::{PresentIndexes, is_unbounded, partial_indexes, walk};
+use crate::queue::profile::Role;
 use crate::queue::profile::WorkSql;
 
 /// Makes the planner prefer any index to a sequential scan or a sort, as worker sessions do.
@@ -19,10 +20,10 @@ impl Queue {
         if let Some(work) = self.inner.completed.work.sql() {
             return Ok(Vec::from_iter(self.missing_index_of_layout(session, work).await?));
         }
-        let p = self.profile();
+        let Some(p) = self.plain_table() else { return Ok(Vec::new()) };
         let (rel, id) = (p.relation(), p.id());
         // The orders in which claims read the table, each with its condition.
-        let orders = match &p.columns.locked_until {
+        let orders = match p.column(Role::LockedUntil) {
             Some(until) if p.has_index_per_state() => {
                 vec![(p.run_at(), p.is_ready()), (p.t(until), p.is_running())]
             }

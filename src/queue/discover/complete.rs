@@ -1,8 +1,9 @@
-//! Completes the profile of an application's table from the table itself, when its queue is opened.
+//! Derives a queue's SQL from its profile and its table, when the queue is opened.
 
+use super::channels::Channels;
 use super::recognize::{
-    Channel, ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, out_marks,
-    read_words, settle_clocks,
+    ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, out_marks, read_words,
+    settle_clocks,
 };
 use super::work_plan::WorkPlan;
 use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneDoubt, ZoneWatch, zone_setting};
@@ -17,11 +18,6 @@ use crate::text::{clean, columns_of_row};
 /// What opening a queue has found out, beyond the profile.
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) struct Completed {
-    /// Nothing shows that producers use the profile's default channel.
-    pub is_channel_assumed: bool,
-    pub channels_cut_at: Option<usize>,
-    /// The channels in use that may be the table's, if nothing shows which is.
-    pub possible_channels: Vec<String>,
     pub doubt: Option<Doubt>,
     pub ready_assumption: Option<String>,
     /// The table is for any application, and its state column doesn't take the profile's word for ready.
@@ -29,10 +25,8 @@ pub(in crate::queue) struct Completed {
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
     pub zone: Option<ZoneWatch>,
     pub assumed_zone: AssumedZone,
-    /// The profile as it was, if the zone is in doubt. It's for opening the queue with [`DoubtedTimes::Read`].
-    pub given: Option<Box<Profile>>,
     pub work: WorkPlan,
-    /// The profile's layout with its state column and its clocks, unless it needed neither.
+    /// The profile's layout with what the table has shown, such as its state column and its clocks.
     pub layout: Option<Box<Layout>>,
     /// No answer would let a worker serve the table.
     pub lacks_key: bool,
@@ -46,90 +40,88 @@ pub(super) enum DoubtedTimes {
     Read,
 }
 
-/// `has_zoneless_times` says whether the table has a `timestamp` column.
-pub(super) async fn complete(
-    session: &Session,
-    profile: &mut Profile,
-    channels: &ChannelFinder,
-    has_zoneless_times: bool,
-    doubted: DoubtedTimes,
-) -> Result<Completed, Error> {
-    let is_simple = |layout: &Layout| {
-        !has_zoneless_times
+/// A queue that's being opened.
+#[derive(Clone, Copy)]
+pub(super) struct Opening<'a> {
+    pub session: &'a Session,
+    pub profile: &'a Profile,
+    pub finder: &'a ChannelFinder,
+    pub doubted: DoubtedTimes,
+}
+
+pub(super) struct Derived {
+    /// `None` for a plain table, which pgwake's own statements fit.
+    pub sql: Option<Library>,
+    pub channels: Channels,
+    pub completed: Completed,
+}
+
+struct Surroundings {
+    /// `None` if nothing needs it, or if the table is gone.
+    shape: Option<Shape>,
+    time: ServerTime,
+    channels: Channels,
+}
+
+impl Opening<'_> {
+    async fn surroundings(self, needs_shape: bool) -> Result<Surroundings, Error> {
+        let Self { session, profile, finder, .. } = self;
+        let mut shape = None;
+        let mut time = ServerTime::default();
+        if needs_shape || profile.seeks_channel() {
+            (shape, time) = tokio::try_join!(
+                Shape::of_table(session, &profile.schema, &profile.table),
+                ServerTime::read(session)
+            )?;
+        }
+        let channels = Channels::find(session, profile, shape.as_ref(), finder).await?;
+        Ok(Surroundings { shape, time, channels })
+    }
+
+    pub(super) async fn with_sql(self, mut library: Library) -> Result<Derived, Error> {
+        let needs_shape = library.job.by_id.is_empty()
+            || library.has_zone()
+            || columns_of_row(&library.job.id) == ["ctid"];
+        let Surroundings { shape, time, channels } = self.surroundings(needs_shape).await?;
+        let zone = find_zone(self, &mut library, shape.as_ref(), &time).await?;
+        complete_sql(&mut library, shape.as_ref());
+        Ok(Derived { sql: Some(library), channels, completed: Completed { zone, ..Completed::default() } })
+    }
+
+    /// `has_zoneless_times` says whether the table has a `timestamp` column.
+    pub(super) async fn with_columns(
+        self,
+        mut layout: Layout,
+        has_zoneless_times: bool,
+    ) -> Result<Derived, Error> {
+        let is_simple = layout.is_plain()
+            && layout.has(Role::LockedUntil)
+            && !has_zoneless_times
             && layout.times.is_empty()
             && !layout.channel_is_default
             && !layout.has_own_rules()
-            && layout.assumed.words.0.is_empty()
-    };
-    let needs_shape = match (&profile.library, &profile.layout) {
-        (Some(library), _) => {
-            library.job.by_id.is_empty()
-                || library.has_zone()
-                || columns_of_row(&library.job.id) == ["ctid"]
+            && layout.assumed.words.0.is_empty();
+        let Surroundings { shape, time, channels } = self.surroundings(!is_simple).await?;
+        let Some(mut shape) = shape.filter(|_| !is_simple) else {
+            let completed = Completed { layout: Some(Box::new(layout)), ..Completed::default() };
+            return Ok(Derived { sql: None, channels, completed });
+        };
+        // A guess has looked for them already.
+        if !layout.is_guessed && layout.fencing.is_none() {
+            Box::pin(find_forms(self.session, &shape, &mut layout)).await?;
         }
-        (None, Some(layout)) => !profile.is_plain() || !profile.has_lease() || !is_simple(layout),
-        (None, None) => false,
-    };
-    let mut shape = None;
-    let mut time = ServerTime::default();
-    if needs_shape || profile.seeks_channel() {
-        (shape, time) = tokio::try_join!(
-            Shape::of_table(session, &profile.schema, &profile.table),
-            ServerTime::read(session)
-        )?;
-    }
-    let mut is_channel_assumed = false;
-    let mut possible_channels = Vec::new();
-    if let Some(shape) = &shape
-        && profile.seeks_channel()
-    {
-        // Until now, `profile.also` has the channel that was found earlier.
-        match Box::pin(channels.find(session, shape, profile.also.pop())).await? {
-            Channel::Found { name, why } => add_channel(profile, name, why),
-            Channel::Unknown(possible) => {
-                is_channel_assumed = profile.channel.is_some();
-                possible_channels = possible;
-            }
-        }
-    }
-    let zone = find_zone(session, profile, shape.as_ref(), &time, doubted).await?;
-    if let Some(library) = profile.library.as_deref_mut() {
-        complete_sql(library, shape.as_ref());
-        return Ok(Completed { zone, possible_channels, ..Completed::default() });
-    }
-    match shape.zip(profile.layout.as_deref().cloned()) {
-        Some((mut shape, mut layout)) if needs_shape => {
-            // A guess has looked for them already.
-            if !layout.is_guessed && layout.fencing.is_none() {
-                Box::pin(find_forms(session, &shape, &mut layout)).await?;
-            }
-            shape.read_as(&layout);
-            Ok(Completed {
-                is_channel_assumed,
-                possible_channels,
-                ..complete_layout(session, profile, &shape, layout, time, doubted).await?
-            })
-        }
-        _ => Ok(Completed { possible_channels, ..Completed::default() }),
-    }
-}
-
-fn add_channel(profile: &mut Profile, name: String, why: &str) {
-    let default = profile.channel.replace(name.clone());
-    profile.also.extend(default.filter(|default| *default != name));
-    if let Some(layout) = &mut profile.layout {
-        layout.why_channel = Some(why.to_owned());
+        shape.read_as(&layout);
+        complete_layout(self, &shape, layout, time, channels).await
     }
 }
 
 async fn complete_layout(
-    session: &Session,
-    profile: &mut Profile,
+    Opening { session, profile, doubted, .. }: Opening<'_>,
     shape: &Shape,
     mut layout: Layout,
     time: ServerTime,
-    doubted: DoubtedTimes,
-) -> Result<Completed, Error> {
+    channels: Channels,
+) -> Result<Derived, Error> {
     // With `fencing`, a worker and a producer use the zone that the profile names, or else their own, as they always have.
     let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
     let mut completed = Completed::default();
@@ -147,7 +139,6 @@ async fn complete_layout(
     {
         seen = read_words(session, shape, status).await?;
         layout.confirm_words(&seen);
-        profile.layout.iter_mut().for_each(|stated| stated.confirm_words(&seen));
     }
     if layout.channel_is_default {
         completed.has_other_words = has_other_words(&layout, shape);
@@ -167,7 +158,7 @@ async fn complete_layout(
             layout.unknown.extend([JobState::Ready, JobState::Scheduled].map(|state| (state, why.clone())))
         }
     }
-    let seeks_zone = watches || !profile.is_plain() && session.purpose() == Purpose::Work;
+    let seeks_zone = watches || !layout.is_plain() && session.purpose() == Purpose::Work;
     let stated = layout.clone();
     if !seeks_zone {
         layout.zone.get_or_insert_with(|| time.zone.clone());
@@ -197,8 +188,8 @@ async fn complete_layout(
         }
         completed.zone = Some(watch);
     }
-    if !profile.is_plain() || why_unknown.is_some() || clocks.values().any(|clock| *clock != Clock::Native)
-    {
+    let mut derived = None;
+    if !layout.is_plain() || why_unknown.is_some() || clocks.values().any(|clock| *clock != Clock::Native) {
         let doubt = completed.zone.as_ref().and_then(|watch| watch.doubt.as_ref());
         let clocks = match doubt {
             Some(doubt) if doubted == DoubtedTimes::Read => &clocks_in_doubt(sql, doubt, &time),
@@ -210,10 +201,10 @@ async fn complete_layout(
         if let Some(why) = why_unknown.as_ref().filter(|_| doubted == DoubtedTimes::Unknown) {
             library.forget_times(why);
         }
-        (profile.columns, profile.states) = Default::default();
-        profile.library = Some(Box::new(library));
+        derived = Some(library);
     }
-    if (!profile.has_lease() || layout.has_own_rules()) && !layout.is_guessed {
+    let has_fast_claim = derived.is_none() && layout.has(Role::LockedUntil) && !layout.has_own_rules();
+    if !has_fast_claim && !layout.is_guessed {
         completed.work = match why_unknown {
             Some(why) => WorkPlan::Refused(why),
             None => WorkPlan::of(session, shape, &layout, &time, &seen).await?,
@@ -226,7 +217,7 @@ async fn complete_layout(
         completed.work = WorkPlan::Refused(why);
     }
     completed.layout = Some(Box::new(layout));
-    Ok(completed)
+    Ok(Derived { sql: derived, channels, completed })
 }
 
 /// The clocks by which no job seems later than it is.
@@ -270,17 +261,16 @@ fn complete_sql(library: &mut Library, shape: Option<&Shape>) {
     }
 }
 
-/// Gives a library's profile its zone.
+/// Gives a library's SQL its zone.
 async fn find_zone(
-    session: &Session,
-    profile: &mut Profile,
+    Opening { session, profile, doubted, .. }: Opening<'_>,
+    library: &mut Library,
     shape: Option<&Shape>,
     time: &ServerTime,
-    doubted: DoubtedTimes,
 ) -> Result<Option<ZoneWatch>, Error> {
-    let Some(library) = profile.library.as_deref().filter(|library| library.has_zone()) else {
+    if !library.has_zone() {
         return Ok(None);
-    };
+    }
     let column = shape.and_then(|shape| shape.column(library.zone_column()?));
     let mut zone = library.zone.clone().filter(|zone| zone != "server");
     let mut watch = None;
@@ -292,16 +282,14 @@ async fn find_zone(
         }
         _ => {}
     }
-    if let Some(library) = profile.library.as_deref_mut() {
-        if doubted == DoubtedTimes::Read {
-            let doubt = watch.as_ref().and_then(|watch| watch.doubt.clone());
-            library.set_zone(doubt.filter(|it| it.replaces_usual).map(|it| it.westernmost).or(zone));
-            return Ok(watch);
-        }
-        library.set_zone(zone);
-        if let Some(ZoneWatch { choice: Choice::Unknown(why), .. }) = &watch {
-            library.forget_times(why);
-        }
+    if doubted == DoubtedTimes::Read {
+        let doubt = watch.as_ref().and_then(|watch| watch.doubt.clone());
+        library.set_zone(doubt.filter(|it| it.replaces_usual).map(|it| it.westernmost).or(zone));
+        return Ok(watch);
+    }
+    library.set_zone(zone);
+    if let Some(ZoneWatch { choice: Choice::Unknown(why), .. }) = &watch {
+        library.forget_times(why);
     }
     Ok(watch)
 }

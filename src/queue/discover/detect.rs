@@ -130,7 +130,7 @@ fn with_found_channels<'a>(mut profiles: Cow<'a, [Profile]>, before: &[Queue]) -
         let place =
             profiles.iter().position(|profile| profile.name == queue.name() && profile.seeks_channel());
         if let Some((place, channel)) = place.zip(channel) {
-            profiles.to_mut()[place].also = vec![channel.to_owned()];
+            profiles.to_mut()[place].earlier_channel = Some(channel.to_owned());
         }
     }
     profiles
@@ -177,7 +177,7 @@ async fn open_listed(
     let tables = listing.library_tables(profiles);
     if is_search(profiles) {
         // Plain tables have no named queues, so skip them if the user asked for a queue by name.
-        let plain = profiles.iter().filter(|p| p.library.is_none() && p.only_queue.is_none()).cloned();
+        let plain = profiles.iter().filter(|p| !p.is_written_in_sql() && p.only_queue.is_none()).cloned();
         let plain = plain.chain(listing.own_profiles()).filter(is_wanted).collect();
         let tables = tables.into_iter().map(|table| table.profile).filter(is_wanted).collect();
         let search = Search {
@@ -191,7 +191,7 @@ async fn open_listed(
     let mut missing = Vec::new();
     for (kind, profile) in profiles.iter().enumerate() {
         let of_kind = tables.iter().filter(|table| table.kind == kind).map(|table| &table.profile);
-        if profile.library.is_none() {
+        if !profile.is_written_in_sql() {
             required.push(profile.clone());
         } else if of_kind.clone().next().is_some() {
             required.extend(of_kind.cloned());
@@ -226,7 +226,7 @@ async fn open_required(
                 found.queues.push(known.ok_or(QueueError::Problem { queue, problem })?);
             }
             Err(e) if ends_search(&e) => return Err(e),
-            Err(e) if !before.is_empty() || profile.library.is_some() && e.lacks_column() => {
+            Err(e) if !before.is_empty() || profile.is_written_in_sql() && e.lacks_column() => {
                 found.skip(profile, e)
             }
             Err(e) => return Err(e),

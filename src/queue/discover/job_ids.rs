@@ -7,11 +7,11 @@ use crate::queue::sql::Ids;
 
 impl Queue {
     pub(crate) async fn read_ids(&self, session: &Session) -> Result<Ids, Error> {
-        let profile = self.work_profile();
+        let profile = self.profile();
         let Some(shape) = Shape::of_table(session, &profile.schema, &profile.table).await? else {
             return Ok(Ids::MayRepeat);
         };
-        let named = profile.layout.as_ref().map_or(&[][..], |layout| layout.all(Role::Id));
+        let named = self.work_layout().map_or(&[][..], |layout| layout.all(Role::Id));
         let names = if named.is_empty() { &shape.key } else { named };
         let columns = Vec::from_iter(names.iter().filter_map(|name| shape.column(name)));
         if !are_unique(&shape, &columns) {

@@ -20,7 +20,7 @@ pub(super) async fn use_last_change(
     let Some(updated) = &job.updated_at else { return Ok(()) };
     let earlier = job.created_at.iter().chain(&job.started_at).chain(library.due_time());
     let earlier: Vec<&str> = earlier.map(String::as_str).collect();
-    if profile.layout.is_none()
+    if profile.is_written_in_sql()
         || earlier.is_empty()
         || matches!(session.purpose(), Purpose::Work | Purpose::Prune)
     {

@@ -127,7 +127,7 @@ impl Listing {
             *least = table.absent.min(*least);
         }
         for table in &self.tables {
-            let Some(profile) = profiles.get(table.profile).filter(|p| p.library.is_some()) else {
+            let Some(profile) = profiles.get(table.profile).filter(|p| p.is_written_in_sql()) else {
                 continue;
             };
             if table.absent > least_absent[&(table.schema.as_str(), table.name.as_str())] {
@@ -163,7 +163,7 @@ pub(super) async fn find_library_table(
     for profile in &mut profiles {
         profile.schema = schema.to_owned();
         // An application may give such a library's tables any names.
-        if profile.library.as_ref().is_some_and(|library| library.partner.is_some()) {
+        if profile.library().is_some_and(|library| library.partner.is_some()) {
             profile.table = table.to_owned();
         }
     }
@@ -209,7 +209,7 @@ async fn list_tables(session: &Session, profiles: &[Profile]) -> Result<(Vec<Tab
         columns.push(names.join("\n"));
     }
     let wanted: Vec<String> = profiles.iter().flat_map(names_of_chosen).collect();
-    let lacks = |p: &Profile| p.library.as_ref().map(|l| l.lacks.join("\n")).unwrap_or_default();
+    let lacks = |p: &Profile| p.library().map(|l| l.lacks.join("\n")).unwrap_or_default();
     let lacks: Vec<String> = profiles.iter().map(lacks).collect();
     let params: [Param<'_>; 7] = [
         (&patterns, Type::TEXT_ARRAY),

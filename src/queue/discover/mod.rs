@@ -2,6 +2,7 @@
 //! their plans. It builds every statement of a queue, but runs none that writes.
 
 mod catalog_stamp;
+mod channels;
 mod check_others;
 mod check_plans;
 mod claim_index;
@@ -25,6 +26,7 @@ mod writes;
 mod zone;
 
 pub(crate) use catalog_stamp::CatalogStamp;
+pub(super) use channels::Channels;
 pub(crate) use check_others::Rejected;
 pub use check_plans::CheckedStatement;
 pub(super) use complete::Completed;

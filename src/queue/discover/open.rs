@@ -8,7 +8,8 @@ use tokio::sync::OnceCell;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
-use super::complete::{DoubtedTimes, complete};
+use super::channels::Channels;
+use super::complete::{Derived, DoubtedTimes, Opening};
 use super::last_change::use_last_change;
 use super::listing::find_library_table;
 use super::partner::PartnerFinder;
@@ -21,10 +22,10 @@ use crate::model::{ErrorDetails, Trouble};
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used, fill};
 use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
-use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
+use crate::queue::profile::{COLUMNS, Column, Form, Layout, Library, Profile, Role, Shape, WorkTable};
 use crate::queue::sql::{Description, LibraryBuilder, Statements, Types, column_name, plain_library};
 use crate::queue::{BATCH, IdSequence, Inner, Queue};
-use crate::text::{channel_problem, clean, quote_ident, quote_shell};
+use crate::text::{clean, quote_ident, quote_shell};
 
 /// A queue couldn't be opened.
 #[derive(Debug, thiserror::Error)]
@@ -189,7 +190,7 @@ struct Table {
 }
 
 impl Table {
-    async fn find(session: &Session, profile: &mut Profile) -> Result<Self, QueueError> {
+    async fn find(session: &Session, profile: &Profile) -> Result<Self, QueueError> {
         let sql = fill!("open.sql", columns = COLUMNS);
         let row = session
             .query_catalog_one(&sql, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)])
@@ -208,12 +209,6 @@ impl Table {
             is_sql_ascii: row.field(8)?,
             is_tiny: row.field(10)?,
         };
-        if profile.schema == "pgwake" {
-            // An older schema works without the columns of newer migrations.
-            let c = &mut profile.columns;
-            let newer = [&mut c.idempotency_key, &mut c.expiries, &mut c.started_at];
-            newer.into_iter().for_each(|c| drop(c.take_if(|c| table.shape.column(c).is_none())));
-        }
         match table.problem(&row, profile)? {
             Some(problem) => Err(QueueError::Problem { queue: profile.name.clone(), problem }),
             None => Ok(table),
@@ -233,7 +228,7 @@ impl Table {
             "check schema and table in the profile".to_owned()
         };
         let missing: Vec<String> = profile
-            .column_names()
+            .required_columns()
             .into_iter()
             .filter(|c| self.shape.column(c).is_none())
             .map(|c| clean(&quote_ident(&c)))
@@ -253,17 +248,18 @@ impl Table {
         })
     }
 
-    fn types(&self, profile: &Profile, extras: &Extras) -> Types {
-        let type_of = |name: &str| self.shape.column(name).map(|c| c.type_name.clone()).unwrap_or_default();
+    fn types(&self, profile: &Profile, plain: Option<&Layout>, extras: &Extras) -> Types {
+        let column_of = |role| self.shape.column(plain?.column(role)?);
+        let type_of = |role| column_of(role).map(|column| column.type_name.clone()).unwrap_or_default();
         let is_integer = |column: &&Column| ["smallint", "integer", "bigint"].contains(&&*column.type_name);
         Types {
             keeps_order: false,
             ids: crate::queue::sql::Ids::Unique,
-            id: type_of(&profile.columns.id),
-            status: type_of(&profile.columns.status),
-            job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),
-            key: type_of(profile.columns.key.as_deref().unwrap_or_default()),
-            idempotency_key: type_of(profile.columns.idempotency_key.as_deref().unwrap_or_default()),
+            id: type_of(Role::Id),
+            status: type_of(Role::Status),
+            job_type: type_of(Role::JobType),
+            key: type_of(Role::Key),
+            idempotency_key: type_of(Role::IdempotencyKey),
             creation: profile.stored_creation(&self.shape),
             integers: self.shape.columns.iter().filter(is_integer).map(|c| c.name.clone()).collect(),
             bytes: self
@@ -279,6 +275,8 @@ impl Table {
             audit: extras.audit,
             audit_actions: extras.audit_actions,
             sent_rows: Default::default(),
+            wake_channel: None,
+            plain: plain.cloned(),
             writes: Default::default(),
         }
     }
@@ -289,11 +287,11 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
     const SEQUENCE: &str = "\
         select name, s.seqincrement = 1 and s.seqcache = 1 and has_sequence_privilege(name, 'select, usage') as counts_jobs
         from pg_get_serial_sequence($1, $2) name join pg_sequence s on s.seqrelid = name::regclass";
-    let id = match &profile.library {
-        Some(library) => column_name(&library.job.id)?.to_owned(),
-        None => profile.columns.id.clone(),
+    let id = match &profile.form {
+        Form::Columns(layout) => layout.column(Role::Id)?,
+        Form::Sql(library) => column_name(&library.job.id)?,
     };
-    table.shape.column(&id)?;
+    table.shape.column(id)?;
     let params: [Param<'_>; 2] = [(&profile.relation(), Type::TEXT), (&id, Type::TEXT)];
     let row = session.query_catalog_one(SEQUENCE, &params).await.ok()?;
     Some(IdSequence { name: row.try_get("name").ok()?, counts_jobs: row.try_get("counts_jobs").ok()? })
@@ -383,9 +381,10 @@ impl Queue {
     /// Opens it again if doubt about its zone has cost it its times. A job that's late in any zone must still page.
     pub(crate) async fn read_doubted_times(&mut self, session: &Session) -> Result<(), QueueError> {
         let lacks_times = matches!(self.inner.library.unknown_times.due, Some(Trouble::Skipped(_)));
-        let Some(given) = self.inner.completed.given.as_deref().filter(|_| lacks_times) else {
+        if !lacks_times || self.inner.completed.zone.as_ref().is_none_or(|zone| zone.doubt.is_none()) {
             return Ok(());
-        };
+        }
+        let given = self.profile();
         let batch = Batch { doubted: DoubtedTimes::Read, ..Batch::new(std::slice::from_ref(given), false) };
         match Self::open_in(session, given.clone(), &batch).await {
             Ok(queue) => *self = queue,
@@ -396,14 +395,13 @@ impl Queue {
     }
 
     async fn open_in(session: &Session, mut profile: Profile, batch: &Batch) -> Result<Self, QueueError> {
-        if profile.layout.as_ref().is_some_and(|layout| layout.is_only_a_name) {
+        if profile.layout().is_some_and(|layout| layout.is_only_a_name) {
             profile = Box::pin(guess_profile(session, profile)).await?;
         }
-        let given = Box::new(profile.clone());
         let relation = profile.relation();
         // Run these concurrently, because each round trip may be slow.
         let of_table = async {
-            let table = Table::find(session, &mut profile).await?;
+            let table = Table::find(session, &profile).await?;
             let (trusted, pauses, sequence, met) = join!(
                 session.ensure_trusted(Used::Read(&relation)),
                 find_pauses(session, &profile),
@@ -417,58 +415,37 @@ impl Queue {
         let (of_table, extras) = join!(of_table, extras);
         let (table, mut pauses, sequence, met) = of_table?;
         let extras = extras?;
-        Box::pin(batch.partners.fill_in(session, &mut profile)).await?;
         let met = met?;
-        if let Some(library) = &mut profile.library
-            && let Some(workers) = &mut library.workers
-            && let Some(met) = &met
-        {
-            // The search for the zone needn't ask again.
-            workers.only_if.take_if(|condition| met.contains(condition));
-            if workers.only_if.is_some() {
-                library.workers = None;
-            }
-        }
-        let may_write =
-            !matches!(session.purpose(), Purpose::Stats | Purpose::Fleet) && profile.is_hand_written();
-        if let Some(layout) = profile.layout.as_deref_mut().filter(|_| may_write) {
-            layout.error_form = Box::pin(read_error_form(session, &table.shape, layout)).await?;
-        }
-        let has_zoneless_times =
-            table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");
-        let mut completed =
-            Box::pin(complete(session, &mut profile, &batch.channels, has_zoneless_times, batch.doubted))
-                .await?;
-        completed.given = completed.zone.as_ref().is_some_and(|zone| zone.doubt.is_some()).then_some(given);
-        if let Some(library) = &mut profile.library {
+        let Derived { sql, mut channels, completed } =
+            Box::pin(derive(session, &profile, &table.shape, met.as_ref(), batch)).await?;
+        let mut types;
+        let (mut library, missing) = if let Some(mut library) = sql {
             let met = match met {
                 Some(met) => met,
-                None => find_met_conditions(session, library).await?,
+                None => find_met_conditions(session, &library).await?,
             };
             library.keep_fitting(&met);
             // Their SQL has its zone only now.
             pauses = pauses.and(library.pauses.clone());
-        }
-        let mut types = table.types(&profile, extras);
-        let (mut library, missing) = match profile.library.clone() {
-            None => (plain_library(&profile, &mut types, &table.shape), MissingFigures::of_plain(&profile)),
-            Some(library) => {
-                if let Some(channels) = &library.channels_sql {
-                    (profile.channel, profile.also) = find_channels(session, channels).await?;
-                    if profile.also.len() >= CHANNELS {
-                        profile.also.truncate(CHANNELS - 1);
-                        completed.channels_cut_at = Some(CHANNELS);
-                    }
-                }
-                let calls =
-                    library.calls.iter().map(|function| session.ensure_trusted(Used::Function(function)));
-                for trusted in join_all(calls).await {
-                    trusted?;
-                }
-                let missing = MissingFigures::of_library(&library);
-                (*library, missing)
+            if let Some(query) = &library.channels_sql {
+                channels = Channels::read(session, query).await?;
             }
+            let calls =
+                library.calls.iter().map(|function| session.ensure_trusted(Used::Function(function)));
+            for trusted in join_all(calls).await {
+                trusted?;
+            }
+            types = table.types(&profile, None, extras);
+            let missing = MissingFigures::of_library(&library);
+            (library, missing)
+        } else {
+            let layout = completed.layout.as_ref().map(|layout| layout.for_own_statements(&table.shape));
+            types = table.types(&profile, layout.as_ref(), extras);
+            let layout = layout.unwrap_or_default();
+            let plain = WorkTable::of(&profile, &layout);
+            (plain_library(plain, &mut types, &table.shape), MissingFigures::of_plain(plain))
         };
+        types.wake_channel = channels.wake_sql();
         Box::pin(use_last_change(session, &profile, &types, &mut library)).await?;
         let mut index_schema = None;
         if let Some(lookup) = &library.index_schema {
@@ -485,12 +462,11 @@ impl Queue {
         let description = Description::of(&profile, &library, &types);
         let builder = LibraryBuilder::new(&profile, &library, &types, &description);
         // Planning every statement is most of the cost of opening a queue.
-        let checks_plans = match profile.library {
-            Some(_) => !(batch.is_one_of_many && table.is_tiny),
-            None => {
-                let is_sampled = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet);
-                is_sampled && profile.schema != "pgwake" && !table.is_tiny
-            }
+        let checks_plans = if types.is_watched_through_sql() {
+            !(batch.is_one_of_many && table.is_tiny)
+        } else {
+            let is_sampled = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet);
+            is_sampled && profile.schema != "pgwake" && !table.is_tiny
         };
         let trials = if checks_plans { builder.trials() } else { Vec::new() };
         let mut missing = find_missing(session, missing, &trials, &library, &relation).await?;
@@ -507,6 +483,7 @@ impl Queue {
             description,
             records,
             profile,
+            channels,
             library,
             sql,
             scratch: extras.scratch.contains(&relation),
@@ -530,9 +507,45 @@ impl Queue {
     }
 }
 
+/// Fits a copy of the profile's form to this table. `met` are its conditions that hold, if they're known yet.
+async fn derive(
+    session: &Session,
+    profile: &Profile,
+    columns: &Shape,
+    met: Option<&BTreeSet<String>>,
+    batch: &Batch,
+) -> Result<Derived, Error> {
+    let opening = Opening { session, profile, finder: &batch.channels, doubted: batch.doubted };
+    match profile.form.clone() {
+        Form::Sql(mut library) => {
+            if let Some(partner) = Box::pin(batch.partners.find(session, profile)).await? {
+                library.set_partner(&profile.schema, &partner);
+            }
+            if let Some(workers) = &mut library.workers
+                && let Some(met) = met
+            {
+                // The search for the zone needn't ask again.
+                workers.only_if.take_if(|condition| met.contains(condition));
+                if workers.only_if.is_some() {
+                    library.workers = None;
+                }
+            }
+            Box::pin(opening.with_sql(*library)).await
+        }
+        Form::Columns(mut layout) => {
+            if !matches!(session.purpose(), Purpose::Stats | Purpose::Fleet) && profile.is_hand_written() {
+                layout.error_form = Box::pin(read_error_form(session, columns, &layout)).await?;
+            }
+            let has_zoneless_times =
+                columns.columns.iter().any(|c| c.type_name == "timestamp without time zone");
+            Box::pin(opening.with_columns(*layout, has_zoneless_times)).await
+        }
+    }
+}
+
 /// The profile for a table that somebody has named: a saved one, or that of its library, or else a guess.
 async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, QueueError> {
-    let earlier = named.layout.as_ref().and_then(|layout| layout.earlier.as_deref());
+    let earlier = named.layout().and_then(|layout| layout.earlier.as_deref());
     let memory = earlier.map(Memory::of).unwrap_or_default();
     let draft = match Draft::of_table(session, &named.table, memory).await {
         Err(e) if e.sqlstate().is_some_and(|code| ["22023", "42601", "42602", "0A000"].contains(&code)) => {
@@ -549,7 +562,7 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
         };
         return Err(QueueError::Problem { queue: named.name, problem });
     };
-    let Layout { saved, builtin, zone, .. } = *named.layout.unwrap_or_default();
+    let Layout { saved, builtin, zone, .. } = named.layout().cloned().unwrap_or_default();
     let mut profile = match saved.iter().find_map(|profile| draft.fit(profile)) {
         Some(profile) => profile,
         None => {
@@ -559,7 +572,7 @@ async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, Que
     };
     profile.name = named.name;
     if profile.seeks_channel() {
-        profile.also = named.also;
+        profile.earlier_channel = named.earlier_channel;
     }
     if let Some(zone) = zone {
         profile.configure_zone(&zone);
@@ -572,7 +585,7 @@ async fn find_met_conditions_early(
     session: &Session,
     profile: &Profile,
 ) -> Result<Option<BTreeSet<String>>, Error> {
-    let Some(library) = &profile.library else { return Ok(None) };
+    let Some(library) = profile.library() else { return Ok(None) };
     // Each placeholder that's left has a NUL.
     if library.conditions().iter().any(|sql| sql.contains('\0')) {
         return Ok(None);
@@ -590,23 +603,4 @@ async fn find_met_conditions(session: &Session, library: &Library) -> Result<BTr
     let row = session.query_one(&format!("select array[{}]", tests.join(", ")), &[]).await?;
     let answers = conditions.into_iter().zip(row.field::<Vec<bool>>(0)?);
     Ok(answers.filter(|(_, is_met)| *is_met).map(|(sql, _)| sql.to_owned()).collect())
-}
-
-/// Maximum number of channels per queue.
-const CHANNELS: usize = 1_000;
-
-/// Runs a profile's channel query. Returns the main channel and any additional ones.
-async fn find_channels(session: &Session, query: &str) -> Result<(Option<String>, Vec<String>), Error> {
-    let sql = format!("select c.name::text from ({query}) c(name) limit {CHANNELS} + 1");
-    session.doubt(&sql);
-    let rows = match session.query(&sql, &[]).await {
-        Err(e) if e.is_session_lost() => return Err(e),
-        // Another version of the library may store its channels elsewhere. The queue can be shown without them.
-        Err(_) => return Ok((None, Vec::new())),
-        Ok(rows) => rows,
-    };
-    let names = rows.iter().map(|row| row.text(0)).collect::<Result<Vec<_>, _>>().unwrap_or_default();
-    // A name that is invalid for LISTEN is also invalid for NOTIFY, so dropping it loses no wake-ups.
-    let mut names = names.into_iter().flatten().filter(|name| channel_problem(name).is_none());
-    Ok((names.next(), names.collect()))
 }

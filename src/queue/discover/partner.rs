@@ -8,7 +8,7 @@ use tokio::sync::Mutex;
 use tokio_postgres::types::Type;
 
 use crate::postgres::{Error, Param, Session, Used};
-use crate::queue::profile::{FoundPartner, Partner, Profile};
+use crate::queue::profile::{Form, FoundPartner, Partner, Profile};
 use crate::text::{clean, qualified};
 
 /// The tables of schema `$1` that have all columns of `$2` (job tables) or of `$3` (partners). A job table without an
@@ -61,10 +61,14 @@ pub(super) struct PartnerFinder {
 }
 
 impl PartnerFinder {
-    /// Gives a profile that has a partner the name of that table.
-    pub(super) async fn fill_in(&self, session: &Session, profile: &mut Profile) -> Result<(), Error> {
-        let Profile { schema, table, library: Some(library), .. } = profile else { return Ok(()) };
-        let Some(partner) = &library.partner else { return Ok(()) };
+    /// `None` if the profile has no partner.
+    pub(super) async fn find(
+        &self,
+        session: &Session,
+        profile: &Profile,
+    ) -> Result<Option<FoundPartner>, Error> {
+        let Profile { schema, table, form: Form::Sql(library), .. } = profile else { return Ok(None) };
+        let Some(partner) = &library.partner else { return Ok(None) };
         let search = Search {
             schema: schema.clone(),
             queue_has: library.has.clone(),
@@ -82,8 +86,7 @@ impl PartnerFinder {
                 checked => checked?,
             }
         }
-        library.set_partner(schema, &found);
-        Ok(())
+        Ok(Some(found))
     }
 }
 

@@ -9,7 +9,7 @@ use crate::text::quote_literal;
 /// The statements that list, pause and resume. `None` if the queue has no trusted pause table that this role may read.
 pub(super) async fn find_pauses(session: &Session, profile: &Profile) -> Option<PausesSql> {
     let queue = quote_literal(&profile.table);
-    let sql = match &profile.library {
+    let sql = match profile.library() {
         Some(library) => library.pauses.clone()?,
         None if profile.schema != "pgwake" => return None,
         None => PausesSql {

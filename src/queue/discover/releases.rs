@@ -142,7 +142,7 @@ pub(crate) async fn unsupported_releases(session: &Session) -> Result<Vec<Unsupp
 
 /// Names the releases that the built-in profiles of this library fit. `None` for a profile of one's own.
 pub(super) fn fitting_releases(profile: &Profile) -> Option<String> {
-    let library = profile.library.as_deref().filter(|_| profile.is_builtin())?;
+    let library = profile.library().filter(|_| profile.is_builtin())?;
     Some(match RANGES.iter().find(|range| range.profile == library.profile_name) {
         Some(range) => format!("pgwake supports {} {}", range.library, range.releases),
         None => format!("pgwake's profile is for {} {}", library.library, library.version.as_ref()?),
@@ -208,7 +208,7 @@ impl JobTable {
     }
 
     fn fits(&self, profile: &Profile) -> bool {
-        let Some(library) = &profile.library else { return false };
+        let Some(library) = profile.library() else { return false };
         profile.usual_name() == self.range.profile
             && profile.table == self.name
             && library.has.iter().all(|column| self.columns.contains(column))

@@ -4,19 +4,24 @@ use super::work_plan::WorkPlan;
 use crate::postgres::{Error, Session};
 use crate::queue::observe::place_states;
 use crate::queue::plans::MissingFigures;
+use crate::queue::profile::WorkTable;
 use crate::queue::sql::{Builder, Ids, LibraryBuilder, SentRows, Statements, Types};
 use crate::queue::{Inner, Queue};
 
 impl Statements {
     pub(super) fn build(builder: &LibraryBuilder<'_>, missing: &MissingFigures, plan: &WorkPlan) -> Self {
         let mut all = builder.with_actions(builder.monitor_statements(missing), missing);
-        if builder.p.library.is_none() {
-            let plain = Builder { p: builder.p, types: builder.types, work: None };
+        if let Some(p) = builder.plain_table() {
+            let plain = Builder { p, types: builder.types, work: None };
             all = plain.with_work(plain.with_plain_figures(all, missing));
         }
         if let Some(work) = plan.sql() {
-            all = Builder { p: &work.profile, types: builder.types, work: Some(work) }
-                .with_layout_work(work, all);
+            all = Builder {
+                p: WorkTable::of(builder.p, &work.layout),
+                types: builder.types,
+                work: Some(work),
+            }
+            .with_layout_work(work, all);
         }
         all
     }
@@ -55,6 +60,7 @@ impl Queue {
             sql: Statements::build(&builder, &missing, &old.completed.work),
             missing,
             profile: old.profile.clone(),
+            channels: old.channels.clone(),
             library: old.library.clone(),
             description: old.description.clone(),
             records: old.records.clone(),

@@ -13,9 +13,9 @@ pub(crate) async fn unopened_profiles(
     let with_table = listing.profiles_with_table(profiles);
     let mut found = Vec::new();
     for profile in profiles {
-        match profile.layout.as_deref() {
+        match profile.layout() {
             Some(layout) if layout.is_only_a_name => found.extend(of_name(session, profile, layout).await?),
-            _ if profile.library.is_none() && with_table.contains(profile.name.as_str()) => {
+            _ if !profile.is_written_in_sql() && with_table.contains(profile.name.as_str()) => {
                 found.push(profile.clone())
             }
             _ => {}
@@ -25,7 +25,9 @@ pub(crate) async fn unopened_profiles(
     found.extend(listing.library_tables(profiles).into_iter().map(|table| table.profile));
     let partners = PartnerFinder::default();
     for profile in &mut found {
-        partners.fill_in(session, profile).await?;
+        if let Some(partner) = partners.find(session, profile).await? {
+            *profile = profile.with_partner(&partner);
+        }
     }
     Ok(found)
 }

@@ -48,8 +48,8 @@ impl Queue {
         let profile = self.profile();
         let completed = &self.inner.completed;
         let layout = match completed.work.sql() {
-            Some(work) if is_for_worker => work.profile.layout.as_ref(),
-            _ => completed.layout.as_ref().or(profile.layout.as_ref()),
+            Some(work) if is_for_worker => Some(&work.layout),
+            _ => completed.layout.as_deref(),
         };
         let Some(layout) = layout else { return Ok(None) };
         if !profile.is_hand_written() || profile.is_guessed() || self.is_view() {
@@ -63,8 +63,8 @@ impl Queue {
         shape.read_as(layout);
         let clocks = clocks_to_write(layout, &shape, &time);
         // Opening the queue may have assumed a zone. Only the person's own settles a doubt.
-        let zone = profile.layout.as_ref().and_then(|stated| stated.zone.clone());
-        Ok(Some(Table { layout: Layout { zone, ..(**layout).clone() }, shape, clocks }))
+        let zone = profile.layout().and_then(|stated| stated.zone.clone());
+        Ok(Some(Table { layout: Layout { zone, ..layout.clone() }, shape, clocks }))
     }
 
     /// What speaks against an action. `None` unless the table is hand-written.

@@ -12,7 +12,7 @@ use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes};
 use super::present_indexes::PresentIndexes;
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
-use crate::queue::profile::{Library, Profile, UnknownTimes};
+use crate::queue::profile::{Library, UnknownTimes, WorkTable};
 use crate::queue::statement::parameters::LIMIT;
 use crate::queue::statement::{Example, Statement};
 
@@ -38,13 +38,40 @@ text_enum! {
     }
 }
 
+/// Why a figure isn't read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lack {
+    pub reason: String,
+    /// The statement that creates the index which would help.
+    pub index: Option<String>,
+}
+
+impl Lack {
+    fn of(reason: impl ToString) -> Self {
+        Self { reason: reason.to_string(), index: None }
+    }
+
+    pub(in crate::queue) fn of_index(flaw: &str, index: Option<&str>) -> Self {
+        Self { reason: format!("no index: {flaw}"), index: index.map(str::to_owned) }
+    }
+}
+
+impl std::fmt::Display for Lack {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.index {
+            Some(sql) => write!(f, "{}; add: {sql}", self.reason),
+            None => f.write_str(&self.reason),
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MissingFigures {
     /// Figures for states that the library's table doesn't record, each with the reason.
-    unknown: BTreeMap<Part, String>,
+    unknown: BTreeMap<Part, Lack>,
     /// Those of them that only lack a time zone.
     unclear: BTreeSet<Part>,
-    unindexed: BTreeMap<Part, String>,
+    unindexed: BTreeMap<Part, Lack>,
     /// States without an index whose jobs can be read by pages.
     placed: Vec<JobState>,
     /// Whether the index check was skipped because the table was locked or EXPLAIN timed out.
@@ -52,9 +79,9 @@ pub struct MissingFigures {
 }
 
 impl MissingFigures {
-    pub(in crate::queue) fn of_plain(profile: &Profile) -> Self {
+    pub(in crate::queue) fn of_plain(table: WorkTable<'_>) -> Self {
         let mut missing = Self::default();
-        if !profile.has_lease() {
+        if !table.has_lease() {
             missing.add_unknown(Part::Expired, &UnknownTimes::no_lease_end());
         }
         missing
@@ -94,7 +121,7 @@ impl MissingFigures {
         if self.unknown.contains_key(&figure) {
             return;
         }
-        self.unknown.insert(figure, why.to_string());
+        self.unknown.insert(figure, Lack::of(why));
         if matches!(why, Trouble::Skipped(_)) {
             self.unclear.insert(figure);
         }
@@ -102,7 +129,7 @@ impl MissingFigures {
 
     /// Says whether the table doesn't record a figure, or pgwake doesn't get it.
     pub(crate) fn trouble(&self, figure: Part) -> Option<Trouble> {
-        let why = self.why(figure)?.to_owned();
+        let why = self.why(figure)?.to_string();
         let is_unrecorded = self.unknown.contains_key(&figure) && !self.unclear.contains(&figure);
         Some(if is_unrecorded { Trouble::NotApplicable(why) } else { Trouble::Skipped(why) })
     }
@@ -159,13 +186,13 @@ impl MissingFigures {
     pub(in crate::queue) fn avoid_indexes(&mut self, figures: impl Iterator<Item = Part>, why: &str) {
         for figure in figures {
             if !self.has(figure) {
-                self.unindexed.insert(figure, why.to_owned());
+                self.unindexed.insert(figure, Lack::of(why));
             }
         }
     }
 
-    pub fn why(&self, figure: Part) -> Option<&str> {
-        self.unknown.get(&figure).or_else(|| self.unindexed.get(&figure)).map(String::as_str)
+    pub fn why(&self, figure: Part) -> Option<&Lack> {
+        self.unknown.get(&figure).or_else(|| self.unindexed.get(&figure))
     }
 
     pub(crate) fn is_unchecked(&self) -> bool {
@@ -176,22 +203,22 @@ impl MissingFigures {
         self.is_unchecked || self.unindexed.keys().eq(other.unindexed.keys())
     }
 
-    pub fn all(&self) -> impl Iterator<Item = (Part, &str)> {
+    pub fn all(&self) -> impl Iterator<Item = (Part, &Lack)> {
         without_repeats(&self.unknown).chain(self.unindexed())
     }
 
-    pub fn unindexed(&self) -> impl Iterator<Item = (Part, &str)> {
+    pub fn unindexed(&self) -> impl Iterator<Item = (Part, &Lack)> {
         without_repeats(&self.unindexed)
     }
 }
 
 /// Leaves out figures that have the same key and the same reason as one before them.
-fn without_repeats(figures: &BTreeMap<Part, String>) -> impl Iterator<Item = (Part, &str)> {
-    let is_repeated = |figure: Part, why: &String| {
+fn without_repeats(figures: &BTreeMap<Part, Lack>) -> impl Iterator<Item = (Part, &Lack)> {
+    let is_repeated = |figure: Part, why: &Lack| {
         figures.range(..figure).any(|(earlier, reason)| earlier.key() == figure.key() && reason == why)
     };
     let each = figures.iter().filter(move |(figure, why)| !is_repeated(**figure, why));
-    each.map(|(figure, why)| (*figure, why.as_str()))
+    each.map(|(figure, why)| (*figure, why))
 }
 
 /// The figures for a state. The job count comes first.
@@ -238,8 +265,7 @@ pub(in crate::queue) async fn find_missing(
         let plan = &plan[0]["Plan"];
         if let Some(flaw) = flaw(plan, &sizes, Affordable::every_second(library)) {
             let index = library.index_for(figure.key()).filter(|sql| !present.has(sql));
-            let todo = index.map_or_else(String::new, |sql| format!("; add: {sql}"));
-            missing.unindexed.insert(figure, format!("no index: {flaw}{todo}"));
+            missing.unindexed.insert(figure, Lack::of_index(&flaw, index.map(String::as_str)));
         }
     }
     Ok(missing)

@@ -40,7 +40,7 @@ pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
 /// A statement with an unresolved piece would fail on the server, where a fallback may hide that.
 fn parse_strictly(text: &str, name: &str) -> Result<Profile, ProfileError> {
     let profile = Profile::parse(text, name)?;
-    match profile.library.as_ref().and_then(|library| library.unresolved_piece_in(text)) {
+    match profile.library().and_then(|library| library.unresolved_piece_in(text)) {
         Some(problem) => Err(ProfileError { origin: name.to_owned(), problem }),
         None => Ok(profile),
     }
@@ -57,7 +57,7 @@ mod tests {
             let profile = builtin(name).unwrap().unwrap();
             assert_eq!(profile.name, *name);
             assert!(name.starts_with(profile.usual_name()), "--profile finds older releases by that");
-            assert!(profile.shows_leases());
+            assert!(profile.is_written_in_sql() || profile.column("locked_until").is_some());
         }
     }
 
@@ -65,7 +65,7 @@ mod tests {
     fn every_piece_is_resolved_also_within_other_pieces() {
         for profile in all_builtin() {
             let Some(mut library) =
-                profile.for_table("s", &profile.table.replace('*', "x")).unwrap().library
+                profile.for_table("s", &profile.table.replace('*', "x")).unwrap().library().cloned()
             else {
                 continue;
             };
@@ -97,7 +97,7 @@ mod tests {
         let mut dead_ends = Vec::new();
         for profile in all_builtin() {
             let profile = profile.for_table("s", &profile.table.replace('*', "x")).unwrap();
-            let Some(library) = &profile.library else { continue };
+            let Some(library) = profile.library() else { continue };
             for why in refusals(library) {
                 let mut first_words =
                     why.split([';', '(']).filter_map(|clause| clause.split_whitespace().next());

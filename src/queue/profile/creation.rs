@@ -1,6 +1,6 @@
 //! Recognizes the column that records when a job was created. It belongs to the application, so no update writes it.
 
-use super::{Profile, Role, Shape};
+use super::{Profile, Role, Shape, WorkTable};
 use crate::text::clean;
 
 /// Names that mean the time of creation, in lower case and without underscores.
@@ -21,13 +21,9 @@ pub(super) fn why_fixed(run_at: &str) -> String {
 }
 
 impl Profile {
-    pub(crate) fn records_creation(&self, column: &str) -> bool {
-        records_creation(column, self.columns.created_at.as_deref())
-    }
-
     /// The time of creation of the row `t`, in SQL that depends on no setting of the session.
     pub(in crate::queue) fn stored_creation(&self, shape: &Shape) -> Option<String> {
-        let layout = self.layout.as_deref()?;
+        let layout = self.layout()?;
         let is_fixed = |name: &str| {
             let is_kept =
                 |role| matches!(role, Role::Id | Role::CreatedAt | Role::RunAt | Role::RunAtUnset);
@@ -39,14 +35,16 @@ impl Profile {
         let value = column.stored_sql();
         Some(if column.kind.is_time() { format!("extract(epoch from {value})") } else { value })
     }
+}
 
-    /// Whether the due time is the time of creation, so that it never changes.
-    pub(crate) fn has_fixed_run_at(&self) -> bool {
-        self.library.is_none() && self.records_creation(&self.columns.run_at)
+impl WorkTable<'_> {
+    pub(super) fn records_creation(self, column: &str) -> bool {
+        records_creation(column, self.column(Role::CreatedAt))
     }
 
-    /// The reason for refusing to set a due time. `None` if it may be set.
-    pub(crate) fn why_run_at_is_fixed(&self) -> Option<String> {
-        self.has_fixed_run_at().then(|| why_fixed(&self.columns.run_at))
+    /// The reason for refusing to set a due time, if that's the time of creation.
+    pub(in crate::queue) fn why_run_at_is_fixed(self) -> Option<String> {
+        let run_at = self.required(Role::RunAt);
+        self.records_creation(run_at).then(|| why_fixed(run_at))
     }
 }

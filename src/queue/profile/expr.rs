@@ -1,8 +1,8 @@
-//! SQL expressions for the columns and states of a plain profile, over a row `t` of its table.
+//! SQL expressions for the columns and states that a worker uses, over a row `t` of its table.
 
 use super::layout::{Layout, Role};
-use super::{AttemptsCount, Profile};
-use crate::model::Fencing;
+use super::{AttemptsCount, Profile, Transition};
+use crate::model::{Fencing, JobState};
 use crate::text::{qualified, quote_ident, quote_literal};
 
 /// Session setting: a message fails after this many expired leases. If it's unset, there is no limit.
@@ -49,30 +49,96 @@ impl Layout {
     }
 }
 
-impl Profile {
-    #[cfg_attr(feature = "internals", visibility::make(pub))]
-    pub(crate) fn relation(&self) -> String {
-        qualified(&self.schema, &self.table)
+/// A table, with the columns and words that pgwake's own statements use on it.
+#[derive(Clone, Copy)]
+pub(in crate::queue) struct WorkTable<'a> {
+    pub schema: &'a str,
+    pub table: &'a str,
+    pub layout: &'a Layout,
+}
+
+impl<'a> WorkTable<'a> {
+    pub fn of(profile: &'a Profile, layout: &'a Layout) -> Self {
+        Self { schema: &profile.schema, table: &profile.table, layout }
     }
 
-    pub(crate) fn t(&self, column: &str) -> String {
+    pub fn column(self, role: Role) -> Option<&'a str> {
+        self.layout.column(role)
+    }
+
+    /// The id, the status or the due time, which every plain layout has.
+    pub fn required(self, role: Role) -> &'a str {
+        self.column(role).unwrap_or_default()
+    }
+
+    /// The word that's written for a state. Without a word of their own, cancelled jobs are failed, and others are ready.
+    pub fn word(self, state: JobState) -> &'a str {
+        let written = match state {
+            JobState::Cancelled if self.layout.words(state).is_empty() => JobState::Failed,
+            JobState::Scheduled | JobState::Blocked => JobState::Ready,
+            _ => state,
+        };
+        self.layout.words(written).first().map_or("", String::as_str)
+    }
+
+    /// The first word of each state.
+    pub fn written_words(self) -> Vec<&'a str> {
+        let states =
+            [JobState::Ready, JobState::Running, JobState::Done, JobState::Failed, JobState::Cancelled];
+        states
+            .into_iter()
+            .filter_map(|state| self.layout.words(state).first())
+            .map(String::as_str)
+            .collect()
+    }
+
+    pub fn is_hand_written(self) -> bool {
+        self.schema != "pgwake"
+    }
+
+    pub fn has_lease(self) -> bool {
+        self.layout.has(Role::LockedUntil)
+    }
+
+    fn attempts_count(self) -> AttemptsCount {
+        self.layout.attempts_count.unwrap_or(AttemptsCount::Claims)
+    }
+
+    /// Columns on which an operator needs UPDATE, because actions on jobs change them.
+    pub fn changed_columns(self) -> Vec<String> {
+        use Role::{CreatedAt, Id, IdempotencyKey, JobType, Key, Payload, RunAtUnset, StartedAt};
+        let kept = [Id, RunAtUnset, CreatedAt, JobType, Payload, Key, IdempotencyKey, StartedAt];
+        let mut columns = self.layout.worker_columns(|role| !kept.contains(&role));
+        for (name, _) in
+            self.layout.writes_of(Transition::Release).chain(self.layout.writes_of(Transition::Retry))
+        {
+            if !columns.contains(name) {
+                columns.push(name.clone());
+            }
+        }
+        columns.retain(|column| !self.records_creation(column));
+        columns
+    }
+
+    pub fn relation(self) -> String {
+        qualified(self.schema, &self.table)
+    }
+
+    pub fn t(self, column: &str) -> String {
         format!("t.{}", quote_ident(column))
     }
 
-    #[cfg_attr(feature = "internals", visibility::make(pub))]
-    pub(crate) fn status(&self) -> String {
-        self.t(&self.columns.status)
+    pub fn status(self) -> String {
+        self.t(self.required(Role::Status))
     }
 
-    #[cfg_attr(feature = "internals", visibility::make(pub))]
-    pub(crate) fn id(&self) -> String {
-        self.t(&self.columns.id)
+    pub fn id(self) -> String {
+        self.t(self.required(Role::Id))
     }
 
-    #[cfg_attr(feature = "internals", visibility::make(pub))]
-    pub(crate) fn run_at(&self) -> String {
-        let run_at = self.t(&self.columns.run_at);
-        match &self.columns.run_at_unset {
+    pub fn run_at(self) -> String {
+        let run_at = self.t(self.required(Role::RunAt));
+        match self.column(Role::RunAtUnset) {
             Some(other) => format!("coalesce({run_at}, {})", self.t(other)),
             None => run_at,
         }
@@ -80,24 +146,24 @@ impl Profile {
 
     /// Whether an expired job keeps its place among the waiting ones. It does in an outbox, so that the message that has waited
     /// longest is sent first. In other queues, its age counts from the end of the lease.
-    pub(crate) fn keeps_place(&self) -> bool {
-        self.attempts_count == AttemptsCount::Failures && self.has_lease()
+    pub fn keeps_place(self) -> bool {
+        self.attempts_count() == AttemptsCount::Failures && self.has_lease()
     }
 
     /// Whether claims find waiting and expired jobs in separate indexes. A claim then adds no entry to the index of waiting jobs.
     /// Earlier versions of the schema have a single index for the jobs.
-    pub(crate) fn has_index_per_state(&self) -> bool {
-        self.keeps_place() || self.schema == "pgwake" && self.columns.started_at.is_some()
+    pub fn has_index_per_state(self) -> bool {
+        self.keeps_place() || self.schema == "pgwake" && self.layout.has(Role::StartedAt)
     }
 
     /// The expression that claims sort by.
-    pub(crate) fn claim_order(&self) -> String {
+    pub fn claim_order(self) -> String {
         if self.keeps_place() { self.run_at() } else { self.due() }
     }
 
     /// When the next worker may take the job: the due time of a waiting job, or the end of a running job's lease.
-    pub(crate) fn due(&self) -> String {
-        let Some(until) = &self.columns.locked_until else { return self.run_at() };
+    pub fn due(self) -> String {
+        let Some(until) = self.column(Role::LockedUntil) else { return self.run_at() };
         // A message must be due and its lease expired. A missing lease counts as expired, as GREATEST ignores nulls.
         let until = if self.keeps_place() {
             format!("greatest({}, {})", self.t(until), self.run_at())
@@ -107,51 +173,53 @@ impl Profile {
         format!(
             "(case {} when {} then {} when {} then {until} end)",
             self.status(),
-            quote_literal(&self.states.ready),
+            quote_literal(self.word(JobState::Ready)),
             self.run_at(),
-            quote_literal(&self.states.running),
+            quote_literal(self.word(JobState::Running)),
         )
     }
 
-    #[cfg_attr(feature = "internals", visibility::make(pub))]
-    pub(crate) fn live(&self) -> String {
+    pub fn live(self) -> String {
         format!(
             "{} in ({}, {})",
             self.status(),
-            quote_literal(&self.states.ready),
-            quote_literal(&self.states.running)
+            quote_literal(self.word(JobState::Ready)),
+            quote_literal(self.word(JobState::Running))
         )
     }
 
-    pub(crate) fn is_ready(&self) -> String {
-        format!("{} = {}", self.status(), quote_literal(&self.states.ready))
+    pub fn is_ready(self) -> String {
+        format!("{} = {}", self.status(), quote_literal(self.word(JobState::Ready)))
     }
 
-    #[cfg_attr(feature = "internals", visibility::make(pub))]
-    pub(crate) fn is_running(&self) -> String {
-        format!("{} = {}", self.status(), quote_literal(&self.states.running))
+    pub fn is_running(self) -> String {
+        format!("{} = {}", self.status(), quote_literal(self.word(JobState::Running)))
     }
 
-    /// Like [`Profile::is_running`], but written so that no partial index on the state matches. With stale statistics,
+    /// Like [`Self::is_running`], but written so that no partial index on the state matches. With stale statistics,
     /// the planner would prefer such an index to the primary key and read every running job.
-    pub(crate) fn is_running_by_key(&self) -> String {
-        format!("coalesce({}::text, '') = {}", self.status(), quote_literal(&self.states.running))
+    pub fn is_running_by_key(self) -> String {
+        format!("coalesce({}::text, '') = {}", self.status(), quote_literal(self.word(JobState::Running)))
     }
 
-    pub(crate) fn is_done(&self) -> String {
-        format!("{} = {}", self.status(), quote_literal(&self.states.done))
+    pub fn is_done(self) -> String {
+        format!("{} = {}", self.status(), quote_literal(self.word(JobState::Done)))
     }
 
-    pub(crate) fn is_failed(&self) -> String {
-        format!("{} = {}", self.status(), quote_literal(&self.states.failed))
+    pub fn is_failed(self) -> String {
+        format!("{} = {}", self.status(), quote_literal(self.word(JobState::Failed)))
     }
 
     /// Identifies a lease, as text, so that a worker that has lost its lease can't change the job.
-    pub(crate) fn token(&self) -> String {
-        let c = &self.columns;
-        match (self.fencing, &c.lease_token, &c.locked_by, &c.attempts) {
-            (Fencing::Token, Some(token), _, _) => format!("{}::text", self.t(token)),
-            (Fencing::HolderAttempts, _, Some(holder), Some(attempts)) => {
+    pub fn token(self) -> String {
+        match (
+            self.layout.fencing,
+            self.column(Role::LeaseToken),
+            self.column(Role::LockedBy),
+            self.column(Role::Attempts),
+        ) {
+            (Some(Fencing::Token), Some(token), _, _) => format!("{}::text", self.t(token)),
+            (Some(Fencing::HolderAttempts), _, Some(holder), Some(attempts)) => {
                 format!("{} || '#' || {}::text", self.t(holder), self.t(attempts))
             }
             (_, _, Some(holder), _) => format!("{}::text", self.t(holder)),
@@ -161,9 +229,9 @@ impl Profile {
 
     /// The token that ties a worker's statements to its claim. It includes the token column whatever `fencing` says, so
     /// that a result can't reach another job that got the same id.
-    pub(crate) fn claim_token(&self) -> String {
-        match &self.columns.lease_token {
-            Some(unique) if self.fencing != Fencing::Token => {
+    pub fn claim_token(self) -> String {
+        match self.column(Role::LeaseToken) {
+            Some(unique) if self.layout.fencing != Some(Fencing::Token) => {
                 format!("{} || '#' || {}::text", self.token(), self.t(unique))
             }
             _ => self.token(),
@@ -171,17 +239,16 @@ impl Profile {
     }
 
     /// Whether a lease that expires leaves a trace in the row.
-    pub(crate) fn counts_crashes(&self) -> bool {
-        let c = &self.columns;
-        c.expiries.is_some() || c.attempts.is_some() && self.attempts_count == AttemptsCount::Claims
+    pub fn counts_crashes(self) -> bool {
+        self.layout.has(Role::Expiries)
+            || self.layout.has(Role::Attempts) && self.attempts_count() == AttemptsCount::Claims
     }
 
     /// Whether a running job whose lease expired may be the one that kills its workers, so that it must run alone. That
     /// holds from the third attempt on, and for the last one. In a table that doesn't count such attempts, it always holds.
-    pub(crate) fn is_suspect_when_expired(&self) -> String {
-        let c = &self.columns;
-        match (&c.attempts, &c.expiries, self.attempts_count) {
-            (Some(attempts), _, AttemptsCount::Claims) => match &c.max_attempts {
+    pub fn is_suspect_when_expired(self) -> String {
+        match (self.column(Role::Attempts), self.column(Role::Expiries), self.attempts_count()) {
+            (Some(attempts), _, AttemptsCount::Claims) => match self.column(Role::MaxAttempts) {
                 Some(max) => format!("{} >= least(2, {} - 1)", self.t(attempts), self.t(max)),
                 None => format!("{} >= 2", self.t(attempts)),
             },

@@ -92,9 +92,6 @@ pub struct Layout {
     /// Whether producers send no NOTIFY, so that pgwake doesn't look for a channel.
     #[serde(default)]
     pub(in crate::queue) no_channel: bool,
-    /// The evidence, if a channel was found when the queue was opened.
-    #[serde(skip)]
-    pub(in crate::queue) why_channel: Option<String>,
     /// Whether finished rows are deleted, so that the table needs no marker.
     #[serde(default)]
     pub(in crate::queue) every_row_waits: bool,

@@ -10,7 +10,7 @@ use super::library::Library;
 use super::template::JOB_ID;
 use super::work_writes::{WorkWrites, name_in};
 use super::writes::Transition;
-use super::{Column, Profile};
+use super::{Column, Layout, WorkTable};
 use crate::model::JobState;
 use crate::queue::statement::parameters::{HOLDER, TOKEN};
 use crate::text::quote_ident;
@@ -20,8 +20,8 @@ const SHORTEST_NAME: i32 = 12;
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct WorkSql {
-    /// The profile with its columns and words, which the queue's own has given up for SQL.
-    pub profile: Profile,
+    /// The profile's layout, with the words that a worker writes where that has none.
+    pub layout: Layout,
     pub id: String,
     pub by_id: String,
     /// What differs between two claims of a job. `None` if no column does, so that the row's version has to do.
@@ -30,7 +30,7 @@ pub(in crate::queue) struct WorkSql {
     pub is_own: Option<String>,
     pub is_ready: String,
     pub is_running: String,
-    /// The same, but no partial index matches it. See [`Profile::is_running_by_key`].
+    /// The same, but no partial index matches it. See [`WorkTable::is_running_by_key`].
     pub is_running_by_key: String,
     pub is_failed: String,
     /// Whether a job waits, but is skipped because it has had its attempts. `None` if no job ever is.
@@ -112,17 +112,15 @@ impl LayoutSql<'_> {
         if let Some(created) = &library.job.created_at {
             is_timed = format!("{due} - interval '1 second' > {}", library.to_timestamptz(created));
         }
-        let mut profile = self.layout.clone().into_profile();
-        profile.schema.clone_from(&self.shape.schema);
-        profile.table.clone_from(&self.shape.table);
-        let mut is_running = profile.is_running();
-        let mut is_running_by_key = profile.is_running_by_key();
+        let table = WorkTable { schema: &self.shape.schema, table: &self.shape.table, layout: self.layout };
+        let mut is_running = table.is_running();
+        let mut is_running_by_key = table.is_running_by_key();
         if !self.layout.holds_by_word() {
             is_running = self.is_in(JobState::Running);
             is_running_by_key = format!("coalesce({is_running}, false)");
         }
         Ok(WorkSql {
-            profile,
+            layout: self.layout.clone(),
             is_running,
             is_running_by_key,
             is_failed: self.is_in(JobState::Failed),

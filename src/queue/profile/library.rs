@@ -25,7 +25,7 @@ use crate::text::{clean, columns_of_row, quote_literal, time_text};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Library {
-    // The first five fields are moved into the [`Profile`] after parsing.
+    // The first four fields are moved into the [`Profile`] after parsing.
     #[serde(default, skip_serializing)]
     pub(in crate::queue) name: String,
     #[serde(default, skip_serializing)]
@@ -34,7 +34,6 @@ pub struct Library {
     pub(in crate::queue) table: String,
     #[serde(skip_serializing)]
     pub(in crate::queue) channel: Option<String>,
-    #[serde(skip_serializing)]
     pub(in crate::queue) fencing: Option<Fencing>,
     #[serde(default = "application")]
     pub library: String,

@@ -109,7 +109,7 @@ fn remove(table: &mut DeTable<'_>, path: &str) -> Option<()> {
 impl Profile {
     /// The name under which its queues are shown. A built-in profile for older releases uses that of the current one.
     pub(crate) fn usual_name(&self) -> &str {
-        let like = self.library.as_ref().and_then(|library| library.like.as_deref());
+        let like = self.library().and_then(|library| library.like.as_deref());
         like.filter(|_| BUILTIN.iter().any(|(name, _)| *name == self.name)).unwrap_or(&self.name)
     }
 
@@ -117,7 +117,7 @@ impl Profile {
     pub(in crate::queue) fn is_builtin(&self) -> bool {
         let name = self.name.split(':').next();
         BUILTIN.iter().any(|(known, _)| Some(*known) == name)
-            && (self.library.is_some() || self.is_generic())
+            && (self.is_written_in_sql() || self.is_generic())
     }
 
     pub(crate) fn is_for_older_releases(&self) -> bool {

@@ -10,8 +10,7 @@ use super::absent::no_time;
 use super::stored_form::TextForm;
 use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
-    AttemptsCount, BUILTIN, Columns, Layout, Library, Profile, Role, STATES, States, Transition, Written,
-    builtin,
+    AttemptsCount, BUILTIN, Form, Layout, Library, Profile, Role, STATES, Transition, Written, builtin,
 };
 use crate::model::{Fencing, JobState};
 use crate::text::{channel_problem, clean, columns_of_row, did_you_mean};
@@ -71,6 +70,15 @@ impl Profile {
         .into_profile()
     }
 
+    /// The same name to guess, which starts from this guess. The rows that it went by may be gone.
+    pub(in crate::queue) fn after_guess(&self, earlier: Layout) -> Self {
+        let mut next = self.clone();
+        if let Form::Columns(layout) = &mut next.form {
+            layout.earlier = Some(Box::new(earlier));
+        }
+        next
+    }
+
     /// Finds a built-in profile by name. If there is none, treats the name as a file path.
     pub fn find(name_or_file: &str) -> Result<Self, ProfileError> {
         if let Some(found) = builtin(name_or_file) {
@@ -100,7 +108,7 @@ impl Profile {
         }
         for (what, value) in [("schema", &self.schema), ("table", &self.table)] {
             // The schema of a library's table is found in the database.
-            let may_be_empty = what == "schema" && self.library.is_some();
+            let may_be_empty = what == "schema" && self.is_written_in_sql();
             if (value.is_empty() && !may_be_empty) || value.contains('\0') {
                 return Err(format!("{what}: must not be empty"));
             }
@@ -110,43 +118,11 @@ impl Profile {
         {
             return Err(format!("channel: {problem}"));
         }
-        if let Some(library) = &self.library {
-            return library.problem().map_or(Ok(()), Err);
-        }
-        if !self.is_plain() {
-            return Ok(());
-        }
-        if matches!(self.fencing, Fencing::Ignored | Fencing::May | Fencing::Will) {
-            return Err("fencing: a table that pgwake's workers use needs token, holder-attempts or none"
-                .to_owned());
-        }
-        let s = &self.states;
-        if s.cancelled
-            .as_ref()
-            .is_some_and(|state| [&s.ready, &s.running, &s.done, &s.failed].contains(&state))
-        {
-            return Err(
-                "states.cancelled: must differ from the other states; otherwise leave it out".to_owned()
-            );
-        }
-        let c = &self.columns;
-        if c.locked_until.is_some() != (c.locked_by.is_some() || c.lease_token.is_some()) {
-            return Err("columns: a lease needs locked_until, and locked_by or lease_token".to_owned());
-        }
-        match self.fencing {
-            Fencing::Token if c.lease_token.is_none() => {
-                Err("fencing = \"token\" needs columns.lease_token".to_owned())
-            }
-            Fencing::HolderAttempts if c.attempts.is_none() || c.locked_by.is_none() => {
-                Err("fencing = \"holder-attempts\" needs columns.attempts and columns.locked_by".to_owned())
-            }
-            Fencing::HolderAttempts if self.attempts_count == AttemptsCount::Failures => {
-                Err("fencing = \"holder-attempts\" needs attempts_count = \"claims\": \
-                     otherwise two claims by one worker look the same"
-                    .to_owned())
-            }
-            _ => Ok(()),
-        }
+        let problem = match &self.form {
+            Form::Columns(layout) => layout.fencing_problem().map(str::to_owned),
+            Form::Sql(library) => library.problem(),
+        };
+        problem.map_or(Ok(()), Err)
     }
 }
 
@@ -268,51 +244,39 @@ impl Layout {
         Some(format!("states: {} is listed twice", clean(twice.1)))
     }
 
-    pub(in crate::queue) fn into_profile(self) -> Profile {
-        let column = |role| self.column(role).map(str::to_owned);
-        let word = |state| self.words(state).first().cloned();
-        let (schema, table) = split_table(self.schema.clone(), self.table.clone());
-        Profile {
-            name: self.name.clone().unwrap_or_else(|| default_name(schema.as_deref(), &table)),
-            schema: schema.unwrap_or_else(|| "public".to_owned()),
-            table,
-            channel: self.channel.clone(),
-            fencing: self.fencing.unwrap_or(Fencing::May),
-            attempts_count: self.attempts_count.unwrap_or(AttemptsCount::Claims),
-            columns: Columns {
-                id: column(Role::Id).unwrap_or_default(),
-                status: column(Role::Status).unwrap_or_default(),
-                run_at: column(Role::RunAt).unwrap_or_default(),
-                run_at_unset: column(Role::RunAtUnset),
-                created_at: column(Role::CreatedAt),
-                job_type: column(Role::JobType),
-                payload: column(Role::Payload),
-                key: column(Role::Key),
-                idempotency_key: column(Role::IdempotencyKey),
-                attempts: column(Role::Attempts),
-                max_attempts: column(Role::MaxAttempts),
-                expiries: column(Role::Expiries),
-                locked_by: column(Role::LockedBy),
-                locked_until: column(Role::LockedUntil),
-                lease_token: column(Role::LeaseToken),
-                last_error: column(Role::LastError),
-                started_at: column(Role::StartedAt),
-                finished_at: column(Role::FinishedAt),
-                done_at: column(Role::DoneAt),
-            },
-            states: States {
-                ready: word(JobState::Ready).unwrap_or_default(),
-                running: word(JobState::Running).unwrap_or_default(),
-                done: word(JobState::Done).unwrap_or_default(),
-                failed: word(JobState::Failed).unwrap_or_default(),
-                cancelled: word(JobState::Cancelled),
-            },
-            library: None,
-            also: Vec::new(),
-            only_queue: None,
-            optional: false,
-            layout: Some(Box::new(self)),
+    fn fencing_problem(&self) -> Option<&'static str> {
+        let fencing = self.fencing?;
+        if matches!(fencing, Fencing::Ignored | Fencing::May | Fencing::Will) {
+            return Some("fencing: a table that pgwake's workers use needs token, holder-attempts or none");
         }
+        let word = |state| self.words(state).first();
+        let others = [JobState::Ready, JobState::Running, JobState::Done, JobState::Failed].map(word);
+        if word(JobState::Cancelled).is_some() && others.contains(&word(JobState::Cancelled)) {
+            return Some("states.cancelled: must differ from the other states; otherwise leave it out");
+        }
+        if self.has(Role::LockedUntil) != (self.has(Role::LockedBy) || self.has(Role::LeaseToken)) {
+            return Some("columns: a lease needs locked_until, and locked_by or lease_token");
+        }
+        match fencing {
+            Fencing::Token if !self.has(Role::LeaseToken) => {
+                Some("fencing = \"token\" needs columns.lease_token")
+            }
+            Fencing::HolderAttempts if !self.has(Role::Attempts) || !self.has(Role::LockedBy) => {
+                Some("fencing = \"holder-attempts\" needs columns.attempts and columns.locked_by")
+            }
+            Fencing::HolderAttempts if self.attempts_count == Some(AttemptsCount::Failures) => Some(
+                "fencing = \"holder-attempts\" needs attempts_count = \"claims\": \
+                 otherwise two claims by one worker look the same",
+            ),
+            _ => None,
+        }
+    }
+
+    pub(in crate::queue) fn into_profile(self) -> Profile {
+        let (schema, table) = split_table(self.schema.clone(), self.table.clone());
+        let name = self.name.clone().unwrap_or_else(|| default_name(schema.as_deref(), &table));
+        let schema = schema.unwrap_or_else(|| "public".to_owned());
+        Profile::new(name, schema, table, self.channel.clone(), Form::Columns(Box::new(self)))
     }
 }
 
@@ -349,21 +313,11 @@ impl Library {
         if self.is_of_application() {
             self.add_defaults();
         }
-        Ok(Profile {
-            name: take(&mut self.name),
-            schema: take(&mut self.schema),
-            table: take(&mut self.table),
-            channel: self.channel.take(),
-            fencing: self.fencing.take().ok_or("fencing: missing")?,
-            attempts_count: AttemptsCount::Claims,
-            columns: Columns::default(),
-            states: States::default(),
-            library: Some(Box::new(self)),
-            also: Vec::new(),
-            only_queue: None,
-            optional: false,
-            layout: None,
-        })
+        if self.fencing.is_none() {
+            return Err("fencing: missing".to_owned());
+        }
+        let (name, schema, table) = (take(&mut self.name), take(&mut self.schema), take(&mut self.table));
+        Ok(Profile::new(name, schema, table, self.channel.take(), Form::Sql(Box::new(self))))
     }
 }
 
@@ -424,7 +378,7 @@ mod tests {
     fn a_wakeup_can_be_sent_by_hand_only_if_its_payload_names_no_job_and_no_queue() {
         let payload = |wake: &str| {
             let profile = parse_changed("sqlxmq", "wake = \"''\"", wake).unwrap();
-            profile.library.unwrap().manual_wake_payload().map(str::to_owned)
+            profile.library().unwrap().manual_wake_payload().map(str::to_owned)
         };
         assert_eq!(payload("wake = \"''\"").as_deref(), Some("''"));
         assert_eq!(payload("wake = \"g.channel_name\""), None);

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{ActionSql, Library};
+use super::{Form, Profile};
 use crate::text::{qualified, quote_literal};
 
 /// Placeholders until the table is found. No PostgreSQL identifier can contain a NUL.
@@ -38,6 +39,17 @@ pub(in crate::queue) struct FoundPartner {
     pub table: Option<String>,
     /// Why actions can't rely on it, and what to do.
     pub doubt: Option<String>,
+}
+
+impl Profile {
+    /// A copy whose SQL names this partner.
+    pub(in crate::queue) fn with_partner(&self, found: &FoundPartner) -> Self {
+        let mut named = self.clone();
+        if let Form::Sql(library) = &mut named.form {
+            library.set_partner(&self.schema, found);
+        }
+        named
+    }
 }
 
 impl Library {

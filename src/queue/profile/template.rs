@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::Form;
 use super::partner::{PARTNER, PARTNER_LITERAL};
 use super::{Library, Profile, RowSource};
 use crate::text::{bare_code, change_strings, did_you_mean, qualified, quote_ident, quote_literal};
@@ -65,7 +66,7 @@ const LONGEST_PIECE: usize = 1 << 16;
 impl Profile {
     /// Whether each queue has its own table, named after it.
     pub(crate) fn has_table_per_queue(&self) -> bool {
-        let queue = self.library.as_ref().and_then(|l| l.job.queue.as_deref());
+        let queue = self.library().and_then(|l| l.job.queue.as_deref());
         queue.is_some_and(|q| q.contains("{*}"))
     }
 
@@ -88,7 +89,7 @@ impl Profile {
         // A channel isn't SQL, so names aren't quoted.
         let names = [("{schema}", schema.to_owned()), ("{*}", star.to_owned())];
         out.channel = out.channel.map(|channel| fill_placeholders(&channel, &names));
-        if let Some(library) = &mut out.library {
+        if let Form::Sql(library) = &mut out.form {
             **library = library.fill_names(schema, table, star)?;
             self.usual_name().clone_into(&mut library.profile_name);
             if let Some(partner) = &mut library.partner {

@@ -1,6 +1,7 @@
 //! Selects that choose the first jobs in claim order, each by an index.
 
 use super::Builder;
+use crate::queue::profile::Role;
 use crate::queue::statement::fill;
 use crate::queue::statement::parameters::{
     DUE_TIMES, LIMIT, MARK, ONLY_SMALL, SKIPPED_IDS, TYPES, WANTED_ID, WANTED_IDS,
@@ -98,7 +99,7 @@ impl Builder<'_> {
     /// Whether the payload's stored size is small enough for the claim to read it. A compressed payload can still turn
     /// out too large as text.
     pub(in crate::queue) fn is_stored_small(&self) -> String {
-        let payload = self.p.columns.payload.as_ref();
+        let payload = self.p.column(Role::Payload);
         payload.map_or_else(
             || "true".to_owned(),
             |c| format!("pg_column_size({}) <= {MAX_INLINE_PAYLOAD}", self.p.t(c)),
@@ -113,7 +114,7 @@ impl Rows<'_> {
         if types == Listed::AllBut && !p.has_index_per_state() {
             return self.waiting(types);
         }
-        let expired = p.columns.locked_until.as_ref().map(|until| self.expired(&p.t(until), types));
+        let expired = p.column(Role::LockedUntil).map(|until| self.expired(&p.t(until), types));
         let add = |expired: String| {
             format!("\n  union all select e.* from (\n    {}\n  ) e", nested(&expired, 4))
         };
@@ -249,7 +250,7 @@ impl Rows<'_> {
     }
 
     fn job_type(&self) -> String {
-        self.b.text_or_null(self.b.p.columns.job_type.as_ref(), "text")
+        self.b.text_or_null(self.b.p.column(Role::JobType), "text")
     }
 
     /// An ` and …` clause for the jobs that a claim may take.
@@ -267,7 +268,7 @@ impl Rows<'_> {
         if !self.at.skips_jobs {
             return String::new();
         }
-        let payload = self.b.text_or_null(self.b.p.columns.payload.as_ref(), "text");
+        let payload = self.b.text_or_null(self.b.p.column(Role::Payload), "text");
         let is_small =
             format!("{} and octet_length({payload}) <= {MAX_INLINE_PAYLOAD}", self.b.is_stored_small());
         let condition = format!(

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::{Description, NAME, Origin, Types, usual_path};
 use crate::model::{JobState, Served};
-use crate::queue::profile::{Library, Profile, RowSource};
+use crate::queue::profile::{Library, Profile, RowSource, WorkTable};
 use crate::text::{quote_ident, quote_literal};
 
 #[derive(Clone, Copy)]
@@ -29,9 +29,17 @@ impl<'a> LibraryBuilder<'a> {
         Self { p, l, types, description, placed: &[], running_pages: None }
     }
 
+    pub(in crate::queue) fn plain_table(&self) -> Option<WorkTable<'a>> {
+        self.types.plain_table(self.p)
+    }
+
+    pub(in crate::queue) fn is_watched_through_sql(&self) -> bool {
+        self.types.is_watched_through_sql()
+    }
+
     /// The queue to show, as a literal; `None`: all.
     pub(in crate::queue) fn only_queue(&self) -> Option<String> {
-        self.p.library.as_ref().and(self.p.only_queue.as_deref()).map(quote_literal)
+        self.p.only_queue.as_deref().filter(|_| self.is_watched_through_sql()).map(quote_literal)
     }
 
     /// Builds one SELECT per row source of a state, and joins them with `between`.
@@ -133,7 +141,7 @@ impl<'a> LibraryBuilder<'a> {
 
     /// Like [`usual_path`], but adds the library's schema, since its functions and triggers may use unqualified names.
     pub(in crate::queue) fn library_path(&self) -> String {
-        if self.p.library.is_none() {
+        if !self.is_watched_through_sql() {
             return usual_path(None);
         }
         usual_path(Some(&format!("pg_catalog, {}, ", quote_ident(&self.p.schema))))

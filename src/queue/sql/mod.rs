@@ -8,7 +8,9 @@ mod expressions;
 mod plain;
 mod statements;
 
-use super::profile::{Clock, LayoutSql, Library, Profile, Role, RowSource, Shape, WorkSql, WorkWrites};
+use super::profile::{
+    Clock, Layout, LayoutSql, Library, Profile, Role, RowSource, Shape, WorkSql, WorkTable, WorkWrites,
+};
 use crate::model::JobState;
 use crate::text::quote_literal;
 pub(super) use description::{Description, IdForm, Origin, column_name};
@@ -43,7 +45,11 @@ pub(super) struct Types {
     /// With row locks: whether a claim waits for the first job, instead of skipping it.
     pub keeps_order: bool,
     pub ids: Ids,
-    /// For a plain profile.
+    /// The argument for `pg_notify`.
+    pub wake_channel: Option<String>,
+    /// The columns and words of a plain table. `None` if the queue is watched through SQL.
+    pub plain: Option<Layout>,
+    /// For a plain table.
     pub writes: WorkWrites,
 }
 
@@ -66,10 +72,10 @@ pub(crate) struct SentRows {
 }
 
 /// Describes a plain table in SQL, and adds its worker's writes to `types`.
-pub(super) fn plain_library(p: &Profile, types: &mut Types, shape: &Shape) -> Library {
+pub(super) fn plain_library(p: WorkTable<'_>, types: &mut Types, shape: &Shape) -> Library {
     let mut library = Builder { p, types, work: None }.as_library();
-    let may_be_null = shape.column(&p.columns.run_at).is_some_and(|due| !due.not_null);
-    if may_be_null && p.columns.run_at_unset.is_none() && p.is_hand_written() {
+    let may_be_null = shape.column(p.required(Role::RunAt)).is_some_and(|due| !due.not_null);
+    if may_be_null && !p.layout.has(Role::RunAtUnset) && p.is_hand_written() {
         // A job without a due time would be in no state, however long it has waited.
         library.states.entry(JobState::Ready).or_default().push(RowSource {
             condition: format!("{} and {} is null", p.is_ready(), p.run_at()),
@@ -77,19 +83,10 @@ pub(super) fn plain_library(p: &Profile, types: &mut Types, shape: &Shape) -> Li
             ..RowSource::default()
         });
     }
-    let mut layout = p.plain_layout();
-    for role in [Role::HeartbeatAt, Role::UpdatedAt] {
-        let column = p.layout.as_ref().and_then(|stated| shape.column(stated.column(role)?));
-        if let Some(column) = column
-            && column.kind.is_time()
-        {
-            layout.add(role, &column.name);
-        }
-    }
-    // A table with any other clock doesn't stay plain when its queue is opened.
-    let times = layout.roles().filter(|(role, _)| role.is_time());
+    // A table with any other clock is watched through SQL.
+    let times = p.layout.roles().filter(|(role, _)| role.is_time());
     let clocks = times.map(|(_, name)| (name.to_owned(), Clock::Native)).collect();
-    let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
+    let sql = LayoutSql { layout: p.layout, shape, clocks: &clocks };
     library.job.updated_at = sql.time(Role::UpdatedAt);
     library.job.heartbeat_at = sql.time(Role::HeartbeatAt);
     sql.add_actions(&mut library);
@@ -113,11 +110,23 @@ pub(super) const NAME: u32 = 512;
 pub(super) const ID: u32 = 1024;
 
 impl Types {
+    pub(super) fn plain_table<'a>(&'a self, profile: &'a Profile) -> Option<WorkTable<'a>> {
+        Some(WorkTable::of(profile, self.plain.as_ref()?))
+    }
+
+    pub(super) fn is_watched_through_sql(&self) -> bool {
+        self.plain.is_none()
+    }
+
+    fn is_integer(&self, column: &str) -> bool {
+        self.integers.iter().any(|name| name == column)
+    }
+
     /// A column as `int8`, or null if it isn't a whole number, so that one odd row doesn't break a list.
-    pub(super) fn whole(&self, p: &Profile, column: Option<&String>) -> String {
+    pub(super) fn whole(&self, p: WorkTable<'_>, column: Option<&str>) -> String {
         match column {
             None => "null::int8".to_owned(),
-            Some(c) if self.integers.contains(c) => format!("{}::int8", p.t(c)),
+            Some(c) if self.is_integer(c) => format!("{}::int8", p.t(c)),
             Some(c) => {
                 format!("case when {0}::text ~ '^-?[0-9]{{1,18}}$' then {0}::text::int8 end", p.t(c))
             }
@@ -136,7 +145,7 @@ impl Types {
 }
 
 pub(super) struct Builder<'a> {
-    pub p: &'a Profile,
+    pub p: WorkTable<'a>,
     pub types: &'a Types,
     /// For a worker's statements, if the profile has no `fencing` with a lease.
     pub work: Option<&'a WorkSql>,
@@ -152,14 +161,14 @@ impl Builder<'_> {
         format!("{}::{}", quote_literal(value), self.types.status)
     }
 
-    pub(super) fn text_or_null(&self, column: Option<&String>, cast: &str) -> String {
+    pub(super) fn text_or_null(&self, column: Option<&str>, cast: &str) -> String {
         column.map_or_else(|| format!("null::{cast}"), |c| format!("{}::{cast}", self.p.t(c)))
     }
 
     /// A column as text. Integers skip the cast to save time, because the simple protocol sends them as text anyway.
-    pub(super) fn sent(&self, column: Option<&String>) -> String {
+    pub(super) fn sent(&self, column: Option<&str>) -> String {
         match column {
-            Some(c) if self.types.integers.contains(c) => self.p.t(c),
+            Some(c) if self.types.is_integer(c) => self.p.t(c),
             _ => self.text_or_null(column, "text"),
         }
     }

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 
 use super::Builder;
 use crate::model::JobState;
-use crate::queue::profile::{JOB_ID, JobSql, LeaseSql, Library, RowSource, no_time};
+use crate::queue::profile::{JOB_ID, JobSql, LeaseSql, Library, Role, RowSource, no_time};
 use crate::text::{quote_ident, quote_literal};
 
 impl Builder<'_> {
     /// Everything but the actions.
     pub(super) fn as_library(&self) -> Library {
-        let (p, c) = (self.p, &self.p.columns);
-        let column = |name: &Option<String>| name.as_ref().map(|name| p.t(name));
-        let whole = |name: &Option<String>| name.as_ref().map(|_| self.types.whole(p, name.as_ref()));
+        let p = self.p;
+        let column = |role| p.column(role).map(|name| p.t(name));
+        let whole = |role| p.column(role).map(|name| self.types.whole(p, Some(name)));
         let (id, run_at) = (p.id(), p.run_at());
         let rows = |condition, order| vec![RowSource { condition, order, ..RowSource::default() }];
         let mut states = BTreeMap::from([
@@ -23,13 +23,13 @@ impl Builder<'_> {
             (JobState::Failed, rows(p.is_failed(), Some(p.id()))),
             (JobState::Done, rows(p.is_done(), Some(p.id()))),
         ]);
-        if let Some(cancelled) = &p.states.cancelled {
+        if let Some(cancelled) = p.layout.words(JobState::Cancelled).first() {
             let is_cancelled = format!("{} = {}", p.status(), quote_literal(cancelled));
             states.insert(JobState::Cancelled, rows(is_cancelled, Some(p.id())));
         }
         self.add_further_words(&mut states);
         let is_foreign = p.schema != "pgwake";
-        let (status, due) = (quote_ident(&c.status), quote_ident(&c.run_at));
+        let (status, due) = (quote_ident(p.required(Role::Status)), quote_ident(p.required(Role::RunAt)));
         let index = format!("create index concurrently on {} ({status}, {due})", p.relation());
         Library {
             other_states: Some(is_foreign),
@@ -39,16 +39,16 @@ impl Builder<'_> {
                 by_id: format!("{id} = {JOB_ID}::{}", self.types.id),
                 status: Some(p.status()),
                 queue: None,
-                kind: column(&c.job_type),
-                attempts: whole(&c.attempts),
-                max_attempts: whole(&c.max_attempts),
-                expiries: whole(&c.expiries),
-                created_at: column(&c.created_at),
-                started_at: column(&c.started_at),
-                finished_at: column(&c.finished_at).or(column(&c.done_at)),
-                error: column(&c.last_error),
-                payload: column(&c.payload),
-                key: column(&c.key),
+                kind: column(Role::JobType),
+                attempts: whole(Role::Attempts),
+                max_attempts: whole(Role::MaxAttempts),
+                expiries: whole(Role::Expiries),
+                created_at: column(Role::CreatedAt),
+                started_at: column(Role::StartedAt),
+                finished_at: column(Role::FinishedAt).or(column(Role::DoneAt)),
+                error: column(Role::LastError),
+                payload: column(Role::Payload),
+                key: column(Role::Key),
                 run_at: run_at.clone(),
                 id: id.clone(),
                 waits_for: None,
@@ -57,11 +57,11 @@ impl Builder<'_> {
             },
             states,
             lease: LeaseSql {
-                holder: column(&c.locked_by).unwrap_or_else(|| "null".to_owned()),
-                until: column(&c.locked_until).unwrap_or_else(no_time),
+                holder: column(Role::LockedBy).unwrap_or_else(|| "null".to_owned()),
+                until: column(Role::LockedUntil).unwrap_or_else(no_time),
                 token: p.token(),
                 order: Some(
-                    column(&c.locked_until).map_or_else(|| id.clone(), |until| format!("{until}, {id}")),
+                    column(Role::LockedUntil).map_or_else(|| id.clone(), |until| format!("{until}, {id}")),
                 ),
             },
             wake: Some("'ready'".to_owned()),
@@ -70,9 +70,7 @@ impl Builder<'_> {
     }
 
     fn further_words(&self) -> impl Iterator<Item = (JobState, &String)> {
-        let of = |state| {
-            self.p.layout.iter().flat_map(move |l| l.further_words(state)).map(move |word| (state, word))
-        };
+        let of = |state| self.p.layout.further_words(state).iter().map(move |word| (state, word));
         JobState::ALL.into_iter().flat_map(of)
     }
 
@@ -93,18 +91,18 @@ impl Builder<'_> {
     }
 
     fn has_known_word(&self) -> String {
-        let s = &self.p.states;
-        let words = [&s.ready, &s.running, &s.done, &s.failed].into_iter().chain(&s.cancelled);
-        let words = words.chain(self.further_words().map(|(_, word)| word)).map(|word| quote_literal(word));
+        let further = self.further_words().map(|(_, word)| word.as_str());
+        let words = self.p.written_words().into_iter().chain(further).map(quote_literal);
         format!("{} in ({})", self.p.status(), words.collect::<Vec<_>>().join(", "))
     }
 
     /// In a table that counts claims, earlier attempts without an error had no result.
     fn lost_runs(&self) -> Option<String> {
-        let (p, c) = (self.p, &self.p.columns);
-        let counts_claims = c.expiries.is_none() && c.attempts.is_some() && p.counts_crashes();
-        let error = c.last_error.as_ref().filter(|_| counts_claims)?;
-        let attempts = self.types.whole(p, c.attempts.as_ref());
+        let p = self.p;
+        let counts_claims =
+            p.column(Role::Expiries).is_none() && p.column(Role::Attempts).is_some() && p.counts_crashes();
+        let error = p.column(Role::LastError).filter(|_| counts_claims)?;
+        let attempts = self.types.whole(p, p.column(Role::Attempts));
         Some(format!("case when {} is null then {attempts} - 1 end", p.t(error)))
     }
 }

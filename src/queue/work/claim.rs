@@ -242,7 +242,8 @@ impl Queue {
     #[cfg(feature = "internals")]
     pub async fn claim_with(&self, session: &Session, request: &ClaimRequest) -> Result<Claim, Error> {
         let mut claim = self.claim_unsuspected(session, request).await?;
-        let most = if self.profile().counts_crashes() { 1 } else { request.limit };
+        let most =
+            if self.plain_table().is_some_and(|table| table.counts_crashes()) { 1 } else { request.limit };
         let suspects: Vec<String> = claim.suspects.drain(..most.min(claim.suspects.len())).collect();
         for id in suspects {
             match self.claim_by_id(session, request, &id).await {
@@ -378,7 +379,7 @@ impl Queue {
 
     pub(super) fn read_claim(&self, lines: &[TextRow]) -> Claim {
         let has_own_order = self.work_sql().is_some_and(|work| work.own_order.is_some());
-        let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.stated_limit());
+        let attempt_limit = self.profile().layout().and_then(|layout| layout.stated_limit());
         let mut claim = Claim { has_own_order, ..Claim::default() };
         // The values of the whole claim are in each row, or in one row without a job.
         let Some(of_claim) = lines.iter().find(|line| line.text_in("took").is_some()) else { return claim };
@@ -422,7 +423,7 @@ impl Queue {
                 is_payload_missing,
                 key: text(at.key),
                 // Add 1 for this attempt, unless the claim has counted it.
-                attempt: match self.work_profile().attempts_count {
+                attempt: match self.profile().attempts_count() {
                     crate::queue::profile::AttemptsCount::Claims if !self.locks_rows() => attempts,
                     _ => attempts.map(|a| a + 1),
                 },

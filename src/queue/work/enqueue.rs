@@ -32,7 +32,7 @@ impl Queue {
     }
 
     fn ensure_delays_fit(&self, jobs: &[NewJob]) -> Result<(), Error> {
-        match self.profile().why_run_at_is_fixed().filter(|_| jobs.iter().any(|job| job.run_at.is_some())) {
+        match self.why_run_at_is_fixed().filter(|_| jobs.iter().any(|job| job.run_at.is_some())) {
             Some(why) => Err(Error::NotApplicable(format!("can't delay a job: {why}"))),
             None => Ok(()),
         }

@@ -76,7 +76,7 @@ impl Queue {
         write: &Option<Statement>,
         failures: &[Failure],
     ) -> Result<Finished, Error> {
-        if self.work_sql().map_or(!self.profile().has_fixed_run_at(), |work| work.holds_delays) {
+        if self.work_sql().map_or(self.why_run_at_is_fixed().is_none(), |work| work.holds_delays) {
             return self.write_failures(session, write, failures).await;
         }
         // The delays come first, because a claim on another session sees the jobs as soon as they're written.

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use crate::model::JobState;
 use crate::postgres::{Arg, Error, Session};
 use crate::queue::Queue;
-use crate::queue::profile::Profile;
+use crate::queue::profile::Role;
 use crate::queue::statement::parameters::{KEEP_S, LIMIT, WANTED_ID};
 use crate::queue::statement::required;
 
@@ -24,15 +25,17 @@ pub struct Pruned {
 impl Queue {
     /// Why a retention period can't be applied to this queue. `None` if it can.
     pub fn retention_problem(&self) -> Option<&'static str> {
-        let Profile { columns, states: s, .. } = self.profile();
-        if self.profile().library.is_some() {
-            Some("its profile has no fencing, or its times aren't in the server's zone")
-        } else if columns.finished_at.is_none() && columns.done_at.is_none() {
+        let Some(table) = self.plain_table() else {
+            return Some("its profile has no fencing, or its times aren't in the server's zone");
+        };
+        let others = [JobState::Ready, JobState::Running, JobState::Failed].map(|state| table.word(state));
+        let done = table.word(JobState::Done);
+        if !table.layout.has(Role::FinishedAt) && !table.layout.has(Role::DoneAt) {
             Some("its profile names no finished_at and no done_at")
-        } else if columns.created_at.is_none() {
+        } else if !table.layout.has(Role::CreatedAt) {
             // Without it, the scan for old jobs wouldn't know where to stop.
             Some("its profile names no created_at")
-        } else if s.done.is_empty() || [&s.ready, &s.running, &s.failed].contains(&&s.done) {
+        } else if done.is_empty() || others.contains(&done) {
             Some("its profile has no distinct status for done jobs")
         } else {
             None

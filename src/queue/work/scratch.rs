@@ -1,5 +1,6 @@
 //! Scratch queues are the only queues where practice handlers may mark jobs as done without running them.
 
+use crate::model::JobState;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::statement::parameters::RELATION;
@@ -34,17 +35,17 @@ impl Queue {
     /// Counts every job by reading the whole table: for drills and demos, which check the final state. The monitor's
     /// counts are capped.
     pub async fn tally(&self, session: &Session) -> Result<Tally, Error> {
-        let states = &self.inner.profile.states;
+        let word = |state| self.plain_table().map(|table| table.word(state));
         let rows = required(&self.inner.sql.tally)?.rows(session, &[]).await?;
         let mut out = Tally::default();
         for row in rows {
             let (state, n): (String, i64) = (column(&row, "status")?, column(&row, "jobs")?);
             let n = u64::try_from(n).unwrap_or(0);
-            match state {
-                s if s == states.ready => out.ready = n,
-                s if s == states.running => out.running = n,
-                s if s == states.done => out.done = n,
-                s if s == states.failed => out.failed = n,
+            match Some(state.as_str()) {
+                s if s == word(JobState::Ready) => out.ready = n,
+                s if s == word(JobState::Running) => out.running = n,
+                s if s == word(JobState::Done) => out.done = n,
+                s if s == word(JobState::Failed) => out.failed = n,
                 _ => {}
             }
         }

@@ -2,7 +2,7 @@
 
 use crate::model::WorkFacts;
 use crate::queue::Queue;
-use crate::queue::profile::{HAVE_USUAL_WORDS, Profile, Role, WorkSql};
+use crate::queue::profile::{HAVE_USUAL_WORDS, Layout, Role, WorkSql};
 use crate::queue::sql::Ids;
 use crate::text::clean;
 
@@ -11,9 +11,40 @@ impl Queue {
         self.inner.completed.work.sql()
     }
 
-    /// The profile with the columns and words that a worker uses.
-    pub(crate) fn work_profile(&self) -> &Profile {
-        self.work_sql().map_or(self.profile(), |work| &work.profile)
+    /// The columns and words that a worker uses. `None` for a profile in SQL.
+    pub(in crate::queue) fn work_layout(&self) -> Option<&Layout> {
+        self.work_sql().map(|work| &work.layout).or(self.inner.completed.layout.as_deref())
+    }
+
+    /// Whether a worker claims its jobs as it does on pgwake's own tables.
+    pub(crate) fn has_fast_claim(&self) -> bool {
+        self.work_sql().is_none() && self.plain_table().is_some_and(|table| table.has_lease())
+    }
+
+    /// Whether a worker's leases have an end.
+    pub(crate) fn has_lease(&self) -> bool {
+        self.has_column(Role::LockedUntil)
+    }
+
+    pub(crate) fn has_type_column(&self) -> bool {
+        self.has_column(Role::JobType)
+    }
+
+    /// Whether a plain table stores a new token with each claim.
+    pub(crate) fn has_token_column(&self) -> bool {
+        self.plain_table().is_some_and(|table| table.layout.has(Role::LeaseToken))
+    }
+
+    pub(crate) fn payload_column(&self) -> Option<&str> {
+        self.work_layout()?.column(Role::Payload)
+    }
+
+    fn has_column(&self, role: Role) -> bool {
+        self.work_layout().is_some_and(|layout| layout.has(role))
+    }
+
+    pub(super) fn why_run_at_is_fixed(&self) -> Option<String> {
+        self.plain_table()?.why_run_at_is_fixed()
     }
 
     /// Why the profile doesn't let a worker serve the queue. `None` if it does.
@@ -22,13 +53,13 @@ impl Queue {
         if let Some(why) = self.inner.completed.work.refusal() {
             return Some(why.to_owned());
         }
-        if profile.has_lease() || self.work_sql().is_some() {
+        if self.has_fast_claim() || self.work_sql().is_some() {
             return None;
         }
         if profile.is_guessed() {
             return self.why_read_only();
         }
-        Some(match profile.library_name() {
+        Some(match self.library_name() {
             None => "its profile has no lease columns".to_owned(),
             Some(_) if profile.is_of_application() => {
                 "its profile is in SQL, and a worker needs one that names its columns; pgwake profile suggest makes one"
@@ -42,7 +73,7 @@ impl Queue {
 
     /// Why a worker can't tell what becomes of a job that has failed, and what to set.
     pub(crate) fn failure_doubt(&self) -> Option<String> {
-        self.work_profile().layout.as_ref()?.failure_doubt()
+        self.work_layout()?.failure_doubt()
     }
 
     /// Whether the profile says that a success deletes the job's row.
@@ -56,7 +87,7 @@ impl Queue {
     }
 
     pub(crate) fn has_heartbeat_column(&self) -> bool {
-        self.work_profile().layout.as_ref().is_some_and(|layout| layout.has(Role::HeartbeatAt))
+        self.has_column(Role::HeartbeatAt)
     }
 
     /// Whether two rows may have the same id, so that a claim mustn't take more than one job.
@@ -89,7 +120,8 @@ impl Queue {
             caveats.push("If anything changes a running job's row, its result isn't recorded.".to_owned());
         }
         let mut words = Vec::new();
-        if let (Some(saved), Some(used)) = (&self.profile().layout, &work.profile.layout) {
+        let used = &work.layout;
+        if let Some(saved) = self.profile().layout() {
             for state in HAVE_USUAL_WORDS.into_iter().filter(|state| saved.words(*state).is_empty()) {
                 let written = used.words(state).iter().filter(|_| used.assumed_word(state).is_none());
                 words.extend(written.map(|word| format!("'{}'", clean(word))));
@@ -106,7 +138,9 @@ impl Queue {
 
     pub(in crate::queue) fn work_facts(&self) -> Option<WorkFacts> {
         let profile = self.profile();
-        if !profile.is_of_application() || profile.has_lease() && !profile.is_hand_written() {
+        if !profile.is_of_application()
+            || !self.is_watched_through_sql() && self.has_lease() && !profile.is_hand_written()
+        {
             return None;
         }
         Some(WorkFacts {

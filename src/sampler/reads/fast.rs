@@ -137,7 +137,7 @@ impl History {
             self.last.as_ref().map_or(!is_one_of_many, needs_lock_check)
         };
         let workers = async {
-            match queue.profile().library_name() {
+            match queue.library_name() {
                 Some(library) => Err(Error::NotApplicable(format!("not reported by {library}"))),
                 None => queue.workers(session).await,
             }

@@ -33,7 +33,7 @@ impl Run {
             _ => served.streaks.add_failure(job_type, id),
         };
         let Some(streak) = streak else { return };
-        let has_types = queue.work_profile().columns.job_type.is_some();
+        let has_types = queue.has_type_column();
         let runs = FailedRuns {
             queue: queue.name().to_owned(),
             job_type: (streak.is_of_type && has_types).then(|| job_type.to_owned()),

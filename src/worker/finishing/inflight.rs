@@ -182,7 +182,7 @@ impl InFlight {
         let terms = queues.iter().map(|queue| Terms {
             has_heartbeat: queue.has_heartbeat_column(),
             locks_rows: queue.locks_rows(),
-            is_endless: !queue.work_profile().has_lease(),
+            is_endless: !queue.has_lease(),
         });
         Self { terms: terms.collect(), ..Self::default() }
     }

@@ -111,7 +111,7 @@ impl Run {
         for at in 0..self.served.len() {
             let waiting: Vec<Giveback> = self.inflight.waiting_long(at, now).collect();
             let queue = self.served[at].queue.clone();
-            if waiting.is_empty() || queue.profile().columns.lease_token.is_none() {
+            if waiting.is_empty() || !queue.has_token_column() {
                 continue;
             }
             let Ok(given) = queue.give_back(&session, &waiting).await else { continue };

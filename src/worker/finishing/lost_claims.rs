@@ -60,11 +60,8 @@ impl Run {
         let served = &mut self.served[at];
         served.undoing -= 1;
         let Some(jobs) = given_back.filter(|_| served.queue.finds_lost_claims()) else {
-            let end = if served.queue.work_profile().has_lease() {
-                "until their leases end"
-            } else {
-                "and need a release"
-            };
+            let end =
+                if served.queue.has_lease() { "until their leases end" } else { "and need a release" };
             return self.warn(
                 at,
                 format!("the answer to a claim got lost; if it took jobs, they stay running {end}"),
@@ -86,7 +83,7 @@ impl Run {
             for claim in self.unfinished.doubtful_claims.iter().filter(|claim| claim.queue == at) {
                 let has_lease_left =
                     self.setup.until_empty && claim.sent_at.elapsed() < self.setup.settings.lease;
-                if has_lease_left || !served.queue.work_profile().has_lease() {
+                if has_lease_left || !served.queue.has_lease() {
                     most_jobs += claim.most_jobs;
                 }
             }

@@ -82,7 +82,7 @@ impl Trial {
 fn compare(report: &mut FirstJob, queue: &Queue, before: &RowExcerpt, after: &RowExcerpt) {
     for (before, after) in before.0.iter().zip(&after.0) {
         let column = clean(&before.column);
-        let is_payload = queue.work_profile().columns.payload.as_ref() == Some(&before.column);
+        let is_payload = queue.payload_column() == Some(&before.column);
         let show = |json: &str| match serde_json::from_str::<String>(json) {
             _ if is_payload && json != "null" => "(hidden)".to_owned(),
             Ok(text) => clean(&hide_secrets(&text)),

@@ -45,7 +45,7 @@ async fn run_until_killed(bench: &Bench, profile: &Profile, settings: WorkerSett
     let sessions = "select count(*) from pg_stat_activity
                     where datname = current_database() and application_name like 'pgwake/work%'";
     bench.until(0, "the worker's sessions have ended", sessions).await;
-    let (relation, running) = (profile.relation(), &profile.states.running);
+    let (relation, running) = (profile.relation(), profile.word("running").unwrap());
     bench
         .run(&format!(
             "update {relation} set locked_until = least(locked_until, now()) where status = '{running}'"
@@ -55,7 +55,7 @@ async fn run_until_killed(bench: &Bench, profile: &Profile, settings: WorkerSett
 }
 
 async fn failed_types(bench: &Bench, p: &Profile) -> String {
-    let (column, failed) = (p.columns.job_type.as_ref().unwrap(), &p.states.failed);
+    let (column, failed) = (p.column("job_type").unwrap(), p.word("failed").unwrap());
     let types = format!("select string_agg({column}, ' ') from {} where status = '{failed}'", p.relation());
     bench.text(&format!("coalesce(({types}), '')")).await
 }
@@ -84,7 +84,11 @@ async fn only_the_job_that_kills_its_worker_fails() {
             assert!(crashes <= 2 * most, "{table:?}: more crashes than the bad jobs have attempts");
         }
         assert_eq!(failed_types(&bench, &p).await, "boom boom", "{table:?} with {most} attempts");
-        assert_eq!(bench.number(&count(&p, &p.states.done)).await, 8, "{table:?} with {most} attempts");
+        assert_eq!(
+            bench.number(&count(&p, p.word("done").unwrap())).await,
+            8,
+            "{table:?} with {most} attempts"
+        );
         let explained =
             format!("select count(*) from {} where last_error like 'lease expired %'", p.relation());
         assert_eq!(bench.number(&explained).await, 2, "{table:?}");

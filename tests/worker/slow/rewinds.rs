@@ -57,7 +57,7 @@ async fn results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids(
         bench.run(&format!("truncate {} restart identity; {}", p.relation(), insert(&p, "new", 20))).await;
         run(&admin, &allow(true)).await;
 
-        bench.until(20, "the new jobs are done", &count(&p, &p.states.done)).await;
+        bench.until(20, "the new jobs are done", &count(&p, p.word("done").unwrap())).await;
         let ran = effects.all().into_iter().filter(|effect| effect.starts_with("new")).count();
         assert_eq!(ran, 20, "{table:?}");
         until_note(&worker.events, "the table's history has changed").await;

@@ -86,7 +86,7 @@ impl Table {
 
 /// A statement that adds `n` ready jobs of one type.
 pub fn insert(p: &Profile, job_type: &str, n: usize) -> String {
-    let (relation, column, ready) = (p.relation(), p.columns.job_type.as_ref().unwrap(), &p.states.ready);
+    let (relation, column, ready) = (p.relation(), p.column("job_type").unwrap(), p.word("ready").unwrap());
     format!(
         "insert into {relation} ({column}, status) select '{job_type}', '{ready}' from generate_series(1, {n})"
     )

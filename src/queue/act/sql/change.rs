@@ -1,6 +1,7 @@
 //! The statement that carries out an action, and the one that foresees what it would do.
 
 use crate::model::JobAction;
+use crate::model::JobState;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder};
 use crate::queue::statement::parameters::{
@@ -157,7 +158,7 @@ impl LibraryBuilder<'_> {
             action if action != JobAction::Release && self.types.audit_actions => fill!(
                 "change/note_action.sql",
                 action = quote_literal(action.word()),
-                state_was = quote_literal(case.states().next().map_or("", |state| self.p.word(state))),
+                state_was = quote_literal(case.states().next().map_or("", |state| self.stored_word(state))),
                 is_changed
             ),
             _ => return String::new(),
@@ -165,10 +166,15 @@ impl LibraryBuilder<'_> {
         format!(", {noted}")
     }
 
+    /// A plain table's own word for the state, or else pgwake's.
+    fn stored_word(&self, state: JobState) -> &str {
+        self.plain_table().map_or(state.word(), |table| table.word(state))
+    }
+
     pub(super) fn wake_ups(&self, action: JobAction) -> String {
-        let channel = self.l.wake_on.clone().or_else(|| self.p.wake_channel_sql());
+        let channel = self.l.wake_on.clone().or_else(|| self.types.wake_channel.clone());
         // In a library without queue names, each job type may have its own workers.
-        let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
+        let is_by_type = self.is_watched_through_sql() && self.l.job.queue.is_none();
         let queue = match is_by_type && self.description.wake_payload.is_none() {
             true => "g.pgwake_kind",
             false => "g.pgwake_queue",

@@ -7,7 +7,7 @@ use super::column_roles::{UNUSED, meaning_of, possible_roles};
 use super::draft::Draft;
 use super::names::{self, fits, may_take_rows_out};
 use super::sample::{Group, Sample, latest_of};
-use super::topic::{ANSWERED, Topic};
+use super::topic::{Topic, Why};
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{
@@ -594,10 +594,10 @@ impl Draft {
 
     fn set_channel(&mut self, channel: Option<String>) {
         self.possible_channels.clear();
+        self.reading.why_channel = Why::Answered;
         self.amend(|layout| {
             layout.no_channel = channel.is_none();
             layout.channel = channel;
-            layout.why_channel = Some(ANSWERED.to_owned());
         });
     }
 
@@ -629,7 +629,7 @@ impl Draft {
     }
 
     fn set_word(&mut self, word: &str, state: Option<JobState>) {
-        self.reading.why_word.insert(word.to_owned(), ANSWERED);
+        self.reading.why_word.insert(word.to_owned(), Why::Answered);
         if self.reading.words.iter().all(|known| known != word) {
             self.reading.words.push(word.to_owned());
         }
@@ -658,7 +658,7 @@ impl Draft {
         names.retain(|other, clock| {
             other == name || *clock == Clock::Unknown && self.is_zoneless(other) == self.is_zoneless(name)
         });
-        self.reading.why_clock.extend(names.keys().map(|name| (name.clone(), ANSWERED)));
+        self.reading.why_clock.extend(names.keys().map(|name| (name.clone(), Why::Answered)));
         self.amend(|layout| layout.times.extend(names.into_keys().map(|name| (name, answer.to_owned()))));
     }
 
@@ -677,7 +677,7 @@ impl Draft {
             let own = before.times.get(&name);
             let is_stated = own.is_some()
                 && own != before.times.get(asked)
-                && self.reading.why_clock.get(&name).is_none_or(|why| *why == ANSWERED);
+                && self.reading.why_clock.get(&name).is_none_or(|why| *why == Why::Answered);
             let keeps_zone = match before.zone {
                 Some(_) => own.is_some(),
                 None => is_stated || shows_own_zone(&self.shape, &before, &sample, &name, asked),
@@ -686,7 +686,7 @@ impl Draft {
                 self.reading.layout.times.entry(name).or_insert_with(|| self.time.zone.clone());
             } else {
                 self.reading.layout.times.remove(&name);
-                self.reading.why_clock.insert(name, ANSWERED);
+                self.reading.why_clock.insert(name, Why::Answered);
             }
         }
         self.amend(|layout| layout.zone = Some(zone.to_owned()));

@@ -52,10 +52,10 @@ impl ChannelFinder {
     pub(in crate::queue) fn beside(profiles: &[Profile]) -> Self {
         let mut finder = Self::default();
         for profile in profiles {
-            if let Some(channel) = profile.also.first().filter(|_| profile.seeks_channel()).cloned() {
+            if let Some(channel) = profile.earlier_channel.clone().filter(|_| profile.seeks_channel()) {
                 finder.stated.push(TableChannel { relation: profile.relation(), channel });
             }
-            if profile.layout.as_ref().is_some_and(|layout| layout.channel_is_default) {
+            if profile.layout().is_some_and(|layout| layout.channel_is_default) {
                 continue;
             }
             finder.described.push(profile.relation());

@@ -2,7 +2,7 @@
 
 use super::clocks::is_in_future;
 use super::draft::Draft;
-use super::topic::ANSWERED;
+use super::topic::Why;
 use super::waiting::doubtful_due_times;
 use super::{life, names};
 use crate::model::JobState;
@@ -95,7 +95,7 @@ impl Draft {
 
     pub(super) fn set_role(&mut self, name: &str, role: Option<Role>) {
         self.asked_column = None;
-        self.reading.why_column.insert(name.to_owned(), ANSWERED);
+        self.reading.why_column.insert(name.to_owned(), Why::Answered);
         if role == self.role_of(name) {
             return self.amend(|_| {});
         }

@@ -13,6 +13,7 @@ use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
 use super::text_times::find_forms;
 use super::topic::Proposal;
+use super::topic::Why;
 use super::{assumptions, clocks, life, names, records, waiting};
 use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};
@@ -112,7 +113,7 @@ impl Draft {
         for (name, settled) in clocks::settle(&shape, &reading.layout, &sample, trusts_defaults) {
             let is_number = shape.column(&name).is_some_and(|column| column.kind.is_number());
             if !reading.layout.times.contains_key(&name) && (is_number || reading.layout.zone.is_none()) {
-                reading.why_clock.insert(name.clone(), settled.why);
+                reading.why_clock.insert(name.clone(), Why::Evidence(settled.why));
                 reading.layout.times.insert(name, settled.value);
             }
         }
@@ -189,7 +190,7 @@ impl Draft {
         if !has_name || profile.column_names().iter().any(|name| self.shape.column(name).is_none()) {
             return None;
         }
-        if profile.library.is_some() { profile.for_table(schema, table) } else { Some(profile.clone()) }
+        if profile.is_written_in_sql() { profile.for_table(schema, table) } else { Some(profile.clone()) }
     }
 
     pub(crate) fn rename(&mut self, name: String) {
@@ -201,6 +202,9 @@ impl Draft {
         self.reading.why_word.extend(earlier.reading.why_word.clone());
         self.reading.why_clock.extend(earlier.reading.why_clock.clone());
         self.reading.why_column.extend(earlier.reading.why_column.clone());
+        if self.reading.why_channel == Why::Unsaid && self.layout().channel == earlier.layout().channel {
+            self.reading.why_channel = earlier.reading.why_channel;
+        }
         self.drop_refuted_reasons();
         self.asked_column.clone_from(&earlier.asked_column);
         if self.layout().is_guessed {
@@ -221,7 +225,7 @@ impl Draft {
     fn drop_refuted_reasons(&mut self) {
         let groups = &self.groups;
         self.reading.why_word.retain(|word, why| {
-            !guess::NO_ROWS.contains(why) || groups.iter().all(|group| group.word.as_ref() != Some(word))
+            !why.rests_on_no_rows() || groups.iter().all(|group| group.word.as_ref() != Some(word))
         });
     }
 
@@ -333,7 +337,7 @@ impl Draft {
     }
 
     pub(crate) fn to_toml(&self) -> String {
-        let Reading { layout, words, why_word, why_clock, why_column } = &self.reading;
+        let Reading { layout, words, why_word, why_clock, why_column, .. } = &self.reading;
         let note = |key: &str| {
             match key.split_once('.') {
             _ if self.why_key.contains_key(key) => self.why_key.get(key).cloned(),
@@ -349,7 +353,7 @@ impl Draft {
             }
             Some(("states", state)) => {
                 let words = layout.words(JobState::from_word(state)?).iter();
-                let reasons = words.filter_map(|word| Some(format!("{word}: {}", why_word.get(word)?)));
+                let reasons = words.filter_map(|word| Some(format!("{word}: {}", why_word.get(word)?.text())));
                 Some(reasons.collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
             }
             Some(("columns", key))
@@ -357,8 +361,8 @@ impl Draft {
             {
                 Some("No column for a due time was found, so the table can't hold a delay.".to_owned())
             }
-            Some(("columns", key)) => Some((*why_column.get(layout.column(Role::from_word(key)?)?)?).to_owned()),
-            Some(("times", column)) => why_clock.get(column.trim_matches('"')).map(|why| (*why).to_owned()),
+            Some(("columns", key)) => Some(why_column.get(layout.column(Role::from_word(key)?)?)?.text().to_owned()),
+            Some(("times", column)) => why_clock.get(column.trim_matches('"')).map(|why| why.text().to_owned()),
             Some(("conditions", "unclear")) if layout.conditions.unclear.is_some() => Some(
                 "If such jobs are over, call this key done or failed. If they still wait, remove it."
                     .into(),

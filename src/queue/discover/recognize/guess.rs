@@ -11,17 +11,13 @@ use super::order::{find_order, is_default_order};
 use super::retries::MANY_ATTEMPTS;
 use super::sample::{self, Group, Sample};
 use super::states::{LOCKS, PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
+use super::topic::Why;
 use super::waiting::{doubtful_due_times, possible_markers};
 use crate::model::JobState;
 use crate::queue::profile::{
     AttemptsCount, Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state,
 };
 use crate::text::quote_literal;
-
-const NO_JOB_WAITS: &str = "assumed; no job waits";
-const NO_ROW_YET: &str = "assumed; no row has it yet";
-/// The reasons that hold only while no row has the word.
-pub(super) const NO_ROWS: [&str; 2] = [NO_JOB_WAITS, NO_ROW_YET];
 
 const ALIKE: &str = "the table doesn't distinguish running jobs from those that wait for a later time";
 
@@ -31,9 +27,10 @@ pub(super) struct Reading {
     pub layout: Layout,
     /// All words of the state column, also the unclear ones.
     pub words: Vec<String>,
-    pub why_word: BTreeMap<String, &'static str>,
-    pub why_clock: BTreeMap<String, &'static str>,
-    pub why_column: BTreeMap<String, &'static str>,
+    pub why_word: BTreeMap<String, Why>,
+    pub why_clock: BTreeMap<String, Why>,
+    pub why_column: BTreeMap<String, Why>,
+    pub why_channel: Why,
 }
 
 impl Reading {
@@ -43,7 +40,7 @@ impl Reading {
             for word in self.layout.unlisted_words(state) {
                 if self.words.contains(&word) {
                     self.layout.set_word(&word, Some(state));
-                    self.why_word.insert(word, USUAL);
+                    self.why_word.insert(word, Why::Evidence(USUAL));
                 }
             }
         }
@@ -94,7 +91,7 @@ fn read_as(shape: &Shape, sample: &Sample, stored: &Layout, with_status: bool) -
     let Reading { layout, why_clock, .. } = &mut guess.found;
     for (name, settled) in clocks::settle(shape, layout, sample, sample.is_read && sample.groups.is_empty())
     {
-        why_clock.insert(name.clone(), settled.why);
+        why_clock.insert(name.clone(), Why::Evidence(settled.why));
         layout.times.insert(name, settled.value);
     }
     choose_fencing(layout, shape);
@@ -173,7 +170,7 @@ impl<'a> Guesser<'a> {
             layout
                 .has_unclear
                 .extend(usual_state(sample.name_of(word)).filter(|usual| state != Some(*usual)));
-            why_word.insert(word.clone(), why);
+            why_word.insert(word.clone(), Why::Evidence(why));
         }
         if may_hide_waiting {
             layout.has_unclear.push(JobState::Ready);
@@ -181,11 +178,11 @@ impl<'a> Guesser<'a> {
         if let Some(word) = unseen_ready {
             // The first rows will show whether this is right: others are counted under their own word.
             layout.set_word(&word, Some(JobState::Ready));
-            why_word.insert(word, NO_JOB_WAITS);
+            why_word.insert(word, Why::NoJobWaits);
         }
         for (state, word) in missing_usual_words(layout, status) {
             layout.set_word(&word, Some(state));
-            why_word.insert(word.clone(), NO_ROW_YET);
+            why_word.insert(word.clone(), Why::NoRowYet);
             known.push(word);
         }
         self.found.words = known;
@@ -268,7 +265,7 @@ impl<'a> Guesser<'a> {
         let layout = &mut self.found.layout;
         layout.columns.remove(&Role::LockedAt);
         layout.add(Role::DoneAt, &mark.name);
-        self.found.why_column.insert(mark.name.clone(), life::STAYS);
+        self.found.why_column.insert(mark.name.clone(), Why::Evidence(life::STAYS));
     }
 
     fn read_lease(&mut self) {
@@ -402,7 +399,7 @@ impl<'a> Guesser<'a> {
             .found
             .why_word
             .iter()
-            .find(|(_, why)| **why == PARTLY_RETRIED)
+            .find(|(_, why)| **why == Why::Evidence(PARTLY_RETRIED))
             .map(|(word, _)| word.clone());
         let Some((word, status)) = word.zip(self.column(Role::Status)) else { return };
         let used_up = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts));

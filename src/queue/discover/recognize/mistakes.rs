@@ -11,9 +11,7 @@ use crate::text::{clean, did_you_mean};
 
 /// Empty for a profile in SQL, and if the table is missing or can't be read. Opening the queue reports that.
 pub(crate) async fn find_mistakes(session: &Session, profile: &Profile) -> Result<Vec<String>, Error> {
-    let Some(layout) =
-        profile.layout.as_deref().filter(|l| !l.is_only_a_name && profile.schema != "pgwake")
-    else {
+    let Some(layout) = profile.layout().filter(|l| !l.is_only_a_name && profile.schema != "pgwake") else {
         return Ok(Vec::new());
     };
     let Some(mut shape) = Shape::find(session, &profile.relation()).await?.filter(|shape| shape.may_read)

@@ -38,7 +38,8 @@ use futures_util::future::join_all;
 use tokio::try_join;
 
 use crate::postgres::{Error, Session};
-use crate::queue::profile::{Layout, Profile, Shape};
+use crate::queue::Queue;
+use crate::queue::profile::{Layout, Shape};
 use crate::text::{clean, sql_name};
 pub(super) use assumptions::confirm_assumptions;
 use channel::Statements;
@@ -155,16 +156,23 @@ impl Draft {
         Ok(Some(draft))
     }
 
-    /// The draft of a profile that names columns. `None` for a profile in SQL, and if the table is gone.
-    pub(crate) async fn of_profile(session: &Session, profile: &Profile) -> Result<Option<Self>, Error> {
-        let Some(layout) = profile.layout.as_deref() else { return Ok(None) };
+    /// The draft of an open queue. `None` for a profile in SQL, and if the table is gone.
+    pub(crate) async fn of_queue(session: &Session, queue: &Queue) -> Result<Option<Self>, Error> {
+        let (profile, channels) = (queue.profile(), &queue.inner.channels);
+        let Some(layout) = profile.layout() else { return Ok(None) };
         let Some(shape) = Shape::find(session, &profile.relation()).await? else { return Ok(None) };
         let (name, schema) = (Some(profile.name.clone()), Some(profile.schema.clone()));
-        let mut layout = Layout { name, schema, table: profile.table.clone(), ..layout.clone() };
-        if layout.why_channel.is_some() {
-            layout.channel.clone_from(&profile.channel);
-        }
-        Self::of_layout(session, shape, &layout).await.map(Some)
+        let layout = Layout {
+            name,
+            schema,
+            table: profile.table.clone(),
+            channel: channels.main.clone(),
+            ..layout.clone()
+        };
+        let mut draft = Self::of_layout(session, shape, &layout).await?;
+        draft.reading.why_channel = channels.why.map(topic::Why::Evidence).unwrap_or_default();
+        draft.possible_channels.clone_from(&channels.possible);
+        Ok(Some(draft))
     }
 }
 

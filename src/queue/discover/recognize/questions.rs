@@ -1,23 +1,28 @@
 //! Says line by line how a table is read, and what a person can be asked about it.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::column_roles::OpenColumn;
 use super::draft::Draft;
-use super::guess::NO_ROWS;
-use super::topic::{ANSWERED, Topic};
+use super::topic::{Topic, Why};
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
 use crate::queue::profile::{Basis, Clock, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state};
 use crate::text::{clean, quote_literal, sql_name};
 
 struct Line {
     shown: ReadingLine,
+    why: Why,
     topic: Option<Topic>,
 }
 
-fn line(label: &str, text: &str, why: &str, topic: Option<Topic>) -> Line {
-    let (label, text, why) = (label.to_owned(), clean(text), why.to_owned());
-    Line { shown: ReadingLine { label, text, why, ..ReadingLine::default() }, topic }
+fn line(label: &str, text: &str, why: Why, topic: Option<Topic>) -> Line {
+    let shown = ReadingLine { label: label.to_owned(), text: clean(text), ..ReadingLine::default() };
+    Line { shown, why, topic }
+}
+
+fn reason(reasons: &BTreeMap<String, Why>, name: &str) -> Why {
+    reasons.get(name).copied().unwrap_or_default()
 }
 
 impl Line {
@@ -27,7 +32,7 @@ impl Line {
     }
 }
 
-fn unclear(text: &str, why: &str, topic: Topic) -> Line {
+fn unclear(text: &str, why: Why, topic: Topic) -> Line {
     let mut line = line("?", text, why, Some(topic));
     line.shown.is_unclear = true;
     line
@@ -36,11 +41,12 @@ fn unclear(text: &str, why: &str, topic: Topic) -> Line {
 impl Draft {
     pub(crate) fn lines(&self) -> Vec<ReadingLine> {
         let mut lines = Vec::new();
-        for Line { mut shown, topic } in self.lines_and_topics() {
+        for Line { mut shown, why, topic } in self.lines_and_topics() {
+            shown.why = why.text().to_owned();
             if let Some(topic) = topic {
                 let question = self.question(&topic);
                 shown.question = (question.choices.len() > 1 || question.takes_text).then_some(question);
-                if shown.why == ANSWERED && self.proposals.iter().any(|proposal| proposal.topic == topic) {
+                if why == Why::Answered && self.proposals.iter().any(|proposal| proposal.topic == topic) {
                     shown.why = "proposed".to_owned();
                 }
             }
@@ -63,7 +69,7 @@ impl Draft {
         lines.push(line(
             "lease",
             &holder.into_iter().chain([end]).collect::<Vec<_>>().join("; "),
-            "",
+            Why::Unsaid,
             None,
         ));
         for (name, clock) in &clocks {
@@ -71,7 +77,7 @@ impl Draft {
             match (clock, self.stated_clock(name)) {
                 (Clock::Unknown, _) => {}
                 (_, Some(how)) if self.layout().all(Role::RunAt).contains(name) => {
-                    let why = self.reading.why_clock.get(name).unwrap_or(&"");
+                    let why = reason(&self.reading.why_clock, name);
                     lines.push(line("times", &format!("{name} is in {how}"), why, Some(topic)));
                 }
                 _ => {}
@@ -80,23 +86,23 @@ impl Draft {
         lines.extend(self.assumed_lines());
         lines.extend(self.worker_lines());
         if !self.layout().order.0.is_empty() {
-            lines.push(line("order", &self.layout().order.0.join(", "), "", None));
+            lines.push(line("order", &self.layout().order.0.join(", "), Why::Unsaid, None));
         }
         lines.push(self.channel_line());
-        lines.push(line("columns", "see or correct what each one says", "", Some(Topic::Columns)));
+        lines.push(line("columns", "see or correct what each one says", Why::Unsaid, Some(Topic::Columns)));
         lines
     }
 
     fn channel_line(&self) -> Line {
         let (layout, topic) = (self.layout(), Some(Topic::Channel));
         if let Some(names) = self.name_possible_channels() {
-            let mut line = line("channel", &format!("unknown, and may be {names}"), "", topic);
+            let mut line = line("channel", &format!("unknown, and may be {names}"), Why::Unsaid, topic);
             line.shown.is_unclear = true;
             return line;
         }
         match &layout.channel {
-            Some(name) => line("channel", name, layout.why_channel.as_deref().unwrap_or_default(), topic),
-            None => line("channel", "none is known, so wake-ups aren't counted", "", topic),
+            Some(name) => line("channel", name, self.reading.why_channel, topic),
+            None => line("channel", "none is known, so wake-ups aren't counted", Why::Unsaid, topic),
         }
     }
 
@@ -128,7 +134,7 @@ impl Draft {
                 // Its rows may be due, and a failure may have to write it.
                 let failed = self.unclear_words().find(|word| {
                     usual_state(word) == Some(JobState::Failed)
-                        && self.reading.why_word.get(*word) != Some(&ANSWERED)
+                        && self.reading.why_word.get(*word) != Some(&Why::Answered)
                 });
                 topics.extend(failed.cloned().map(Topic::Word));
             }
@@ -159,19 +165,19 @@ impl Draft {
     }
 
     fn worker_lines(&self) -> Vec<Line> {
-        const ASKED: &str = "a worker asks first";
+        const ASKED: Why = Why::Evidence("a worker asks first");
         let layout = self.layout();
         let mut lines = Vec::new();
         if let Some(hold) = layout.hold {
             let text = self.describe_hold(hold).unwrap_or_else(|| hold.key().to_owned());
-            lines.push(line("holding", &text, ANSWERED, Some(Topic::Hold)));
+            lines.push(line("holding", &text, Why::Answered, Some(Topic::Hold)));
         } else if self.is_hold_open() {
             lines.push(line("holding", "how a running job is held isn't known", ASKED, Some(Topic::Hold)));
         } else if let Some(text) = self.describe_hold(Hold::Word) {
-            lines.push(line("holding", &text, "", Some(Topic::Hold)));
+            lines.push(line("holding", &text, Why::Unsaid, Some(Topic::Hold)));
         }
         if layout.deletes_done() {
-            lines.push(line("success", "the worker deletes the row", ANSWERED, Some(Topic::Deletion)));
+            lines.push(line("success", "the worker deletes the row", Why::Answered, Some(Topic::Deletion)));
         } else if self.is_deletion_open() {
             lines.push(line("success", "nothing marks a job as done", ASKED, Some(Topic::Deletion)));
         }
@@ -179,7 +185,7 @@ impl Draft {
     }
 
     fn assumed_lines(&self) -> Vec<Line> {
-        const WHY: &str = "no row shows it";
+        const WHY: Why = Why::Evidence("no row shows it");
         let layout = self.layout();
         let mut lines = Vec::new();
         for state in STATES {
@@ -200,7 +206,12 @@ impl Draft {
             ));
         }
         if layout.is_limit_assumed() {
-            lines.push(line("attempts", "no column has their limit", "", Some(Topic::AttemptLimit)));
+            lines.push(line(
+                "attempts",
+                "no column has their limit",
+                Why::Unsaid,
+                Some(Topic::AttemptLimit),
+            ));
         }
         lines
     }
@@ -214,7 +225,7 @@ impl Draft {
             matches!(state, JobState::Ready) && rules.iter().any(|rule| rule.state == state);
         if let Some(why) = sql.unknown_states(&rules).get(&state).filter(|_| !is_time_unclear) {
             let topic = wordless.filter(|_| state != JobState::Scheduled);
-            return vec![line(state.word(), &format!("unknown: {why}"), "", topic)];
+            return vec![line(state.word(), &format!("unknown: {why}"), Why::Unsaid, topic)];
         }
         let rules =
             rules.iter().flat_map(|rule| sql.split_by_time(rule)).filter(|rule| rule.state == state);
@@ -222,9 +233,9 @@ impl Draft {
             let text = self.readable(&rule.condition);
             match rule.basis {
                 Basis::Word(word) if self.layout().state_of(&word) == Some(state) => {
-                    let why = self.reading.why_word.get(&word).unwrap_or(&"");
+                    let why = reason(&self.reading.why_word, &word);
                     let line = line(state.word(), &text, why, Some(Topic::Word(word)));
-                    if NO_ROWS.contains(why) { line.unless_rows_in(state) } else { line }
+                    if why.rests_on_no_rows() { line.unless_rows_in(state) } else { line }
                 }
                 Basis::UsualWords => {
                     let words = self.layout().unlisted_words(state);
@@ -233,19 +244,25 @@ impl Draft {
                         quote_literal(words.first().map_or(state.word(), String::as_str))
                     );
                     if can_have_word {
-                        line(state.word(), &text, "no row has one", wordless.clone()).unless_rows_in(state)
+                        line(state.word(), &text, Why::Evidence("no row has one"), wordless.clone())
+                            .unless_rows_in(state)
                     } else {
-                        line(state.word(), &text, "", None)
+                        line(state.word(), &text, Why::Unsaid, None)
                     }
                 }
                 Basis::Column(role) => {
                     let why = self.layout().column(role).and_then(|name| self.reading.why_column.get(name));
-                    line(state.word(), &text, why.unwrap_or(&""), wordless.clone())
+                    line(state.word(), &text, why.copied().unwrap_or_default(), wordless.clone())
                 }
                 Basis::Rest if self.layout().every_row_waits && self.layout().conditions.done.is_none() => {
-                    line(state.word(), &text, "finished rows get deleted", Some(Topic::Marker))
+                    line(
+                        state.word(),
+                        &text,
+                        Why::Evidence("finished rows get deleted"),
+                        Some(Topic::Marker),
+                    )
                 }
-                Basis::Word(_) | Basis::Rest => line(state.word(), &text, "", None),
+                Basis::Word(_) | Basis::Rest => line(state.word(), &text, Why::Unsaid, None),
             }
         };
         let mut lines: Vec<Line> = rules.map(describe).collect();
@@ -254,7 +271,7 @@ impl Draft {
             && matches!(state, JobState::Running | JobState::Done | JobState::Failed)
         {
             let text = if has_no_word { "the table has no such state" } else { "no word is known for it" };
-            lines.push(line(state.word(), text, "", wordless));
+            lines.push(line(state.word(), text, Why::Unsaid, wordless));
         }
         if let Some(first) = lines.first_mut() {
             first.shown.counts = Some(Counted::State(state));
@@ -267,25 +284,32 @@ impl Draft {
         let words = self.reading.words.iter().filter(|word| layout.state_of(word).is_none());
         let of_word = |word: &String| {
             let text = format!("{} = '{word}'", sql_name(layout.column(Role::Status).unwrap_or_default()));
-            let mut line =
-                unclear(&text, self.reading.why_word.get(word).unwrap_or(&""), Topic::Word(word.clone()));
+            let mut line = unclear(&text, reason(&self.reading.why_word, word), Topic::Word(word.clone()));
             line.shown.counts = Some(Counted::Word(clean(word)));
             line
         };
         let mut lines: Vec<Line> = words.map(of_word).collect();
         if let Some(condition) = &sql.layout.conditions.unclear {
-            lines.push(unclear(&self.readable(condition), "they may be over", Topic::Dropouts));
+            lines.push(unclear(
+                &self.readable(condition),
+                Why::Evidence("they may be over"),
+                Topic::Dropouts,
+            ));
         }
         if !self.has_marker() && !layout.every_row_waits {
-            lines.push(unclear("no column is known to mark finished rows", "", Topic::Marker));
+            lines.push(unclear("no column is known to mark finished rows", Why::Unsaid, Topic::Marker));
         }
         for (name, _) in sql.clocks.iter().filter(|(_, clock)| **clock == Clock::Unknown) {
-            lines.push(unclear(&format!("the times in {name}"), "", Topic::Clock(name.clone())));
+            lines.push(unclear(&format!("the times in {name}"), Why::Unsaid, Topic::Clock(name.clone())));
         }
         if let Some(name) = &self.asked_column {
-            lines.push(unclear(&format!("the column {name}"), "", Topic::Column(name.clone())));
+            lines.push(unclear(&format!("the column {name}"), Why::Unsaid, Topic::Column(name.clone())));
         } else if let Some(OpenColumn { name, doubt }) = self.open_column() {
-            lines.push(unclear(&format!("the column {name}"), doubt, Topic::Column(name.clone())));
+            lines.push(unclear(
+                &format!("the column {name}"),
+                Why::Evidence(doubt),
+                Topic::Column(name.clone()),
+            ));
         }
         lines.sort_by_cached_key(|line| Reverse(line.topic.as_ref().map(|topic| self.usefulness(topic))));
         lines
@@ -294,7 +318,7 @@ impl Draft {
     /// How much an answer would settle. Which jobs wait matters most.
     fn usefulness(&self, topic: &Topic) -> u8 {
         match topic {
-            Topic::Word(word) if self.reading.why_word.get(word) == Some(&ANSWERED) => 0,
+            Topic::Word(word) if self.reading.why_word.get(word) == Some(&Why::Answered) => 0,
             Topic::Word(word) => match self.likely_state(word) {
                 Some(JobState::Ready) if self.lack().is_some() => 7,
                 _ if self.groups_of(word).next().is_none() => 1,

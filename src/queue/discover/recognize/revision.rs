@@ -28,7 +28,7 @@ impl Revision {
         if !old.is_guessed() || !new.is_guessed() {
             return None;
         }
-        let news = describe(old.layout.as_deref()?, new.layout.as_deref()?);
+        let news = describe(old.layout()?, new.layout()?);
         (!news.is_empty()).then(|| clean(&news.join(", ")))
     }
 
@@ -40,7 +40,7 @@ impl Revision {
         open: &Profile,
         seen: &Seen,
     ) -> Result<Option<Self>, Error> {
-        let Some((stated, old)) = given.layout.as_deref().zip(open.layout.as_deref()) else {
+        let Some((stated, old)) = given.layout().zip(open.layout()) else {
             return Ok(None);
         };
         let Some(shape) = Shape::find(session, &open.relation()).await? else { return Ok(None) };
@@ -61,8 +61,7 @@ impl Revision {
             return Ok(None);
         }
         let profile = if stated.is_only_a_name {
-            let layout = Layout { earlier: Some(Box::new(draft.reading.layout)), ..stated.clone() };
-            Profile { layout: Some(Box::new(layout)), ..given.clone() }
+            given.after_guess(draft.reading.layout)
         } else {
             Profile { optional: given.optional, ..draft.profile() }
         };

@@ -2,8 +2,34 @@
 
 use crate::model::JobState;
 
-/// The evidence for what a person has said.
-pub(super) const ANSWERED: &str = "your answer";
+/// Why a table is read in some way.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Why {
+    #[default]
+    Unsaid,
+    /// A person has said so.
+    Answered,
+    NoJobWaits,
+    NoRowYet,
+    Evidence(&'static str),
+}
+
+impl Why {
+    pub(super) fn text(self) -> &'static str {
+        match self {
+            Self::Unsaid => "",
+            Self::Answered => "your answer",
+            Self::NoJobWaits => "assumed; no job waits",
+            Self::NoRowYet => "assumed; no row has it yet",
+            Self::Evidence(text) => text,
+        }
+    }
+
+    /// Whether it holds only while no row has the word.
+    pub(super) fn rests_on_no_rows(self) -> bool {
+        matches!(self, Self::NoJobWaits | Self::NoRowYet)
+    }
+}
 
 /// What a line asks about.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -186,14 +186,15 @@ impl LibraryBuilder<'_> {
             }
             Fact::Payload => Some(self.is_payload_unreadable()),
             Fact::Worker if matches!(state, JobState::Running | JobState::Done | JobState::Failed) => {
-                if self.p.library.is_none() {
+                if !self.is_watched_through_sql() {
                     return self.where_null(&lease.holder);
                 }
                 let starts = Holder::STARTS_OF_DESCRIPTIONS.join("|");
                 Some(format!("coalesce(({})::text, '') ~ '^({starts}|$)'", lease.holder))
             }
             Fact::Error
-                if matches!(state, JobState::Ready | JobState::Scheduled) && self.p.library.is_some() =>
+                if matches!(state, JobState::Ready | JobState::Scheduled)
+                    && self.is_watched_through_sql() =>
             {
                 job.has_failed.as_ref()?;
                 let may_have_failed = match self.description.denies_failed_attempts {

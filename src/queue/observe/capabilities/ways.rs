@@ -3,15 +3,27 @@
 use super::records::Fact;
 use crate::model::{JobState, Unrecorded, Ways};
 use crate::queue::Queue;
-use crate::text::clean;
+use crate::text::{clean, time_text};
 
 impl Queue {
+    /// Says that the ends of leases are assumed, and how to set them. `None` if they're known, or if there are none.
+    pub(crate) fn lease_assumption(&self) -> Option<String> {
+        let library = &self.inner.library;
+        let rescue = library.rescue.as_ref().filter(|_| library.lease_end().is_some())?;
+        Some(format!(
+            "the table has no expiry, so one is assumed ({}, {}); if yours differs, set rescue_after in [limits.{}]",
+            time_text(std::time::Duration::from_secs(rescue.after?)),
+            clean(rescue.assumed.as_ref()?),
+            library.profile_name,
+        ))
+    }
+
     /// How the queue works, without the user's limits.
     pub(crate) fn ways(&self) -> Ways {
         let (habits, completed) = (&self.inner.description.habits, &self.inner.completed);
         let lacks = |fact: Fact| self.lack_of(fact).is_some();
         Ways {
-            library: self.profile().library_name().map(str::to_owned),
+            library: self.library_name().map(str::to_owned),
             is_foreign: habits.is_foreign,
             is_hand_written: self.profile().is_hand_written(),
             always_wakes: self.inner.library.always_wakes,
@@ -27,7 +39,7 @@ impl Queue {
             holds_by_lock: self.holds_by_lock(),
             only_drain_locks_rows: self.inner.library.only_drain_locks_rows,
             lacks_lease_ends: lacks(Fact::LeaseEnd),
-            lease_assumption: self.profile().lease_assumption(),
+            lease_assumption: self.lease_assumption(),
             zone_assumption: completed.assumed_zone.unconfirmed_remark(),
             zone_doubt: self.zone_doubt(),
             name_doubt: None,

@@ -9,6 +9,7 @@ use crate::model::{
 use crate::postgres::{Error, Fields, Param, Session, clean_column, column, text_column, texts_column};
 use crate::queue::Queue;
 use crate::queue::plans::Part;
+use crate::queue::profile::Role;
 use crate::queue::statement::parameters::{LIMIT, MARK};
 use crate::queue::statement::required;
 use crate::text::clean;
@@ -74,22 +75,19 @@ impl Queue {
     }
 
     pub async fn inconsistent(&self, session: &Session, cap: i64) -> Result<Inconsistent, Error> {
-        if self.profile().library.is_some() {
+        let Some(p) = self.plain_table() else {
             return Err(Error::NotApplicable("not checked in another library's table".to_owned()));
-        }
+        };
         self.ensure_shown(Part::Ready)?;
         self.ensure_shown(Part::Running)?;
         let row = required(&self.inner.sql.inconsistent)?.row(session, &[LIMIT.is(&(cap + 1))]).await?;
         let jobs = |name: &str| column::<i64>(&row, name);
         let (without, ever, parked) = (jobs("without_due")?, jobs("for_ever")?, jobs("parked")?);
-        let p = self.profile();
-        let s = &p.states;
-        let known: Vec<&String> =
-            [&s.ready, &s.running, &s.done, &s.failed].into_iter().chain(&s.cancelled).collect();
+        let known = p.written_words();
         let params: [Param<'_>; 4] = [
             (&p.schema, Type::TEXT),
             (&p.table, Type::TEXT),
-            (&p.columns.status, Type::TEXT),
+            (&p.required(Role::Status), Type::TEXT),
             (&&known[..], Type::TEXT_ARRAY),
         ];
         let states = session.query(STATES, &params).await?;
@@ -112,9 +110,13 @@ impl Queue {
             "select array(select a.attname::text from pg_attribute a where a.attrelid = to_regclass($1)
                      and a.attname = any ($2) and a.atttypid = 'timestamp'::regtype order by a.attnum),
                    current_setting('TimeZone')";
-        let mut names = self.profile().column_names();
+        let mut names = self.inner.library.has.clone();
         names.extend(
-            self.profile().layout.iter().flat_map(|layout| layout.roles()).map(|(_, name)| name.to_owned()),
+            self.profile()
+                .layout()
+                .into_iter()
+                .flat_map(|layout| layout.roles())
+                .map(|(_, name)| name.to_owned()),
         );
         let relation = self.profile().relation();
         let rows = session.query(sql, &[(&relation, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await?;
@@ -144,7 +146,8 @@ impl Queue {
     ) -> Result<Vec<(NotifyTrigger, bool)>, Error> {
         let p = self.profile();
         let of_library = self.inner.description.payload_column.as_deref();
-        let payload = p.columns.payload.as_deref().or(of_library).unwrap_or("");
+        let payload =
+            self.plain_table().and_then(|table| table.column(Role::Payload)).or(of_library).unwrap_or("");
         let params: [Param<'_>; 3] =
             [(&p.relation(), Type::TEXT), (&payload, Type::TEXT), (&TRIGGERS, Type::INT8)];
         let read = |row: &Row| {

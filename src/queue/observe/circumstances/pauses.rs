@@ -15,7 +15,7 @@ impl Queue {
 
     /// Whether pauses apply to a library's named queues rather than to individual job types.
     pub fn pauses_named_queues(&self) -> bool {
-        self.profile().library.is_some()
+        self.is_watched_through_sql()
     }
 
     pub async fn pauses(&self, session: &Session) -> Result<Vec<Pause>, Error> {
@@ -75,7 +75,7 @@ impl Queue {
     pub(crate) fn pause_refusal(&self, on: bool) -> Option<String> {
         let sql = self.inner.pauses.as_ref()?;
         let (word, statement) = if on { ("pause", &sql.pause) } else { ("resume", &sql.resume) };
-        let library = self.profile().library_name().filter(|_| statement.is_empty())?;
+        let library = self.library_name().filter(|_| statement.is_empty())?;
         let why = sql.refuse.as_deref().unwrap_or("its profile only reads pauses; do it in the library");
         Some(format!("cannot {word} jobs of {library}: {}", clean(why)))
     }

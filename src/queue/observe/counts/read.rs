@@ -60,9 +60,7 @@ impl Queue {
     }
 
     pub(in crate::queue::observe) fn counting(&self) -> Counting {
-        let profile = self.profile();
-        let of_layout = profile.layout.as_ref().and_then(|layout| layout.attempts_count);
-        match of_layout.unwrap_or(profile.attempts_count) {
+        match self.profile().attempts_count() {
             AttemptsCount::Failures => Counting::Failures,
             AttemptsCount::Claims => self.inner.library.job.attempts_count,
         }
@@ -90,7 +88,7 @@ impl Queue {
                 session.query_one(LAST_ID, &[(&sequence.name, Type::TEXT)]).await?,
                 "no privilege to read the id sequence",
             ),
-            _ if self.profile().library.is_some() => {
+            _ if self.is_watched_through_sql() => {
                 let table = self.profile().relation();
                 let row =
                     session.query_one(include_str!("../sql/inserts.sql"), &[(&table, Type::TEXT)]).await?;
@@ -109,7 +107,7 @@ impl Queue {
         self.inner
             .sequence
             .as_ref()
-            .is_none_or(|sequence| !sequence.counts_jobs && self.profile().library.is_some())
+            .is_none_or(|sequence| !sequence.counts_jobs && self.is_watched_through_sql())
     }
 
     /// The sequence behind the ids, quoted.

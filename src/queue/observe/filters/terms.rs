@@ -207,7 +207,7 @@ impl Writer<'_> {
             return self.ways.anywhere.push("true".to_owned());
         }
         // Some libraries, such as pg-boss, call a type a queue.
-        let is_type = queue.inner.library.job.queue.is_none() && queue.profile().library_name().is_some();
+        let is_type = queue.inner.library.job.queue.is_none() && queue.library_name().is_some();
         let sql = if is_type { queue.builder().kind() } else { queue.builder().queue() };
         let test = self.equals(&sql, &Value::by_type(name));
         self.ways.anywhere.push(test);

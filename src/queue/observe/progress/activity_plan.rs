@@ -10,6 +10,7 @@ use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::observe::sql::{HeldBackSource, HistorySource, OtherStatesSource};
+use crate::queue::plans::Lack;
 use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes, walk};
 use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
@@ -164,9 +165,8 @@ impl Queue {
                 Affordable::now_and_then(&self.inner.library),
             ),
         };
-        let todo =
-            self.inner.library.index.get(index).map_or_else(String::new, |sql| format!("; add: {sql}"));
-        Ok(flaw.map(|flaw| Trouble::Skipped(format!("no index: {flaw}{todo}"))))
+        let index = self.inner.library.index.get(index).map(String::as_str);
+        Ok(flaw.map(|flaw| Trouble::Skipped(Lack::of_index(&flaw, index).to_string())))
     }
 }
 

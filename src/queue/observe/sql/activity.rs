@@ -126,7 +126,7 @@ impl LibraryBuilder<'_> {
         missing: &MissingFigures,
     ) -> String {
         let has_index = state == JobState::Scheduled
-            || matches!(state, JobState::Ready | JobState::Running) && self.p.library.is_none();
+            || matches!(state, JobState::Ready | JobState::Running) && !self.is_watched_through_sql();
         if has_index { self.order_by(source, state, missing) } else { String::new() }
     }
 

@@ -60,7 +60,7 @@ impl LibraryBuilder<'_> {
     /// The condition that a running job has failed before. Without an error, a later attempt may as well follow a deploy.
     pub(super) fn runs_a_retry(&self) -> Option<String> {
         let (error, attempts) = (self.l.job.error.as_ref()?, self.l.job.attempts.as_ref()?);
-        let earlier = u8::from(self.p.attempts_count != AttemptsCount::Failures);
+        let earlier = u8::from(self.p.attempts_count() != AttemptsCount::Failures);
         Some(format!("({attempts}) > {earlier} and ({error})::text <> ''"))
     }
 
@@ -103,9 +103,7 @@ impl LibraryBuilder<'_> {
     pub(super) fn end_on_page(&self) -> String {
         let job = &self.l.job;
         let finished = self.finite(job.finished_at.as_ref());
-        if self.p.layout.is_none() && self.p.library.is_none()
-            || job.failed_at.is_none() && job.cancelled_at.is_none()
-        {
+        if job.failed_at.is_none() && job.cancelled_at.is_none() {
             return finished;
         }
         format!(

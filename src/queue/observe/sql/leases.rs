@@ -13,7 +13,9 @@ impl LibraryBuilder<'_> {
     /// The first `LIMIT` leases by their ends. `None` if they can't be listed.
     pub(super) fn leases(&self, missing: &MissingFigures) -> Option<String> {
         let is_placed = self.placed.contains(&JobState::Running);
-        if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
+        if missing.has(Part::Leases) && !is_placed
+            || self.plain_table().is_some_and(|table| !table.has_lease())
+        {
             return None;
         }
         let sources = self.l.sources(JobState::Running);
@@ -49,7 +51,7 @@ impl LibraryBuilder<'_> {
 
     /// Two conditions for running jobs: the lease expires at or after the mark, or it has no expiry and no mark is set.
     pub(super) fn leased_since(&self) -> Vec<String> {
-        if !self.p.has_lease() {
+        if !self.plain_table().is_some_and(|table| table.has_lease()) {
             return vec![String::new()];
         }
         let until = &self.l.lease.until;

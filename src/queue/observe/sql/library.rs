@@ -82,7 +82,7 @@ impl LibraryBuilder<'_> {
     /// Condition that skips jobs before a [`crate::queue::ReadFrom`] mark. Only plain tables use marks. The condition
     /// must not contain an OR, or the server would scan the index from the start.
     pub(super) fn since_mark(&self, time: &str, mark: Parameter) -> String {
-        if self.p.library.is_some() {
+        if self.is_watched_through_sql() {
             return String::new();
         }
         format!(" and {time} >= to_timestamp({mark})")
@@ -205,7 +205,7 @@ impl LibraryBuilder<'_> {
         if let Some(kinds) = &pauses.kinds {
             is_paused += &format!(" or {}", is_in(self.kind_alone(), kinds));
         }
-        if self.p.library.is_none() {
+        if !self.is_watched_through_sql() {
             // In pgwake's own tables, the empty type stands for all.
             is_paused += &format!(" or {}", is_in("''".to_owned(), &pauses.list));
         }

@@ -10,7 +10,7 @@ pub(super) const UNORDERED_JOBS: u32 = 1_000;
 impl LibraryBuilder<'_> {
     /// Whether the library puts off the due time of jobs that wait.
     pub(super) fn has_moving_due_times(&self) -> bool {
-        self.l.job.waits_since.is_some() && self.p.layout.is_none() && self.p.library.is_some()
+        self.l.job.waits_since.is_some() && self.p.is_written_in_sql()
     }
 
     /// The condition that one of the first ready jobs has waited for longer than its row shows.

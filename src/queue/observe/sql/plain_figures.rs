@@ -2,6 +2,7 @@
 
 use super::lockers::lockers_of;
 use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::profile::Role;
 use crate::queue::sql::{Builder, Listed, Manner, PICK, Statements, nested};
 use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
@@ -36,7 +37,7 @@ impl Builder<'_> {
     fn inconsistent(&self) -> Statement {
         let p = self.p;
         let (ready, running, run_at) = (p.is_ready(), p.is_running(), p.run_at());
-        let until = p.columns.locked_until.as_ref().map_or(run_at.clone(), |until| p.t(until));
+        let until = p.column(Role::LockedUntil).map_or(run_at.clone(), |until| p.t(until));
         let due = if p.keeps_place() { &run_at } else { &until };
         let count = |condition: String| {
             format!(

@@ -50,12 +50,13 @@ impl Queue {
     /// The condition for jobs that reached one of `states` more than `days` ago. A job without a time for that counts
     /// from when it was last started or due.
     fn is_old(&self, states: &[JobState], days: u32) -> Option<String> {
-        let (profile, library) = (self.profile(), &self.inner.library);
+        let library = &self.inner.library;
         // A profile of columns may use one status for several states.
         let is_distinct = |state: &&JobState| {
-            let others = ["", &profile.states.ready, &profile.states.running];
-            let word = if **state == JobState::Done { &profile.states.done } else { profile.word(**state) };
-            profile.library.is_some() || !others.contains(&word)
+            self.plain_table().is_none_or(|table| {
+                !["", table.word(JobState::Ready), table.word(JobState::Running)]
+                    .contains(&table.word(**state))
+            })
         };
         let sources = states.iter().filter(is_distinct).flat_map(|state| library.sources(*state));
         let conditions: Vec<String> =

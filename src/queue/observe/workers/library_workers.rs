@@ -51,7 +51,7 @@ impl Queue {
         let profile = self.profile();
         let pattern = self.worker_pattern();
         let mut names = vec![profile.table.clone()];
-        if profile.library.is_some() && profile.schema != "public" {
+        if self.is_watched_through_sql() && profile.schema != "public" {
             names.push(profile.schema.clone());
         }
         let channels: Vec<&str> = self.channels().collect();

@@ -26,7 +26,7 @@ impl Queue {
         let profile = self.profile();
         let mut names = vec![profile.table.clone()];
         // A library's claim may be a function, which is named after the library or is in its schema.
-        if profile.library.is_some() && !profile.is_of_application() {
+        if !profile.is_of_application() {
             names.extend(profile.library_name().map(str::to_owned));
             names.extend(Some(profile.schema.clone()).filter(|schema| schema != "public"));
         }

@@ -25,10 +25,10 @@ pub(in crate::queue) struct Habits {
 }
 
 impl Habits {
-    pub(super) fn of(profile: &Profile, library: &Library) -> Self {
+    pub(super) fn of(profile: &Profile, library: &Library, is_watched_through_sql: bool) -> Self {
         let (job, mover) = (&library.job, library.mover.as_ref());
-        let is_foreign = profile.library.is_some() || profile.schema != "pgwake";
-        let is_known_library = profile.library.is_some() && !profile.is_guessed();
+        let is_foreign = is_watched_through_sql || profile.schema != "pgwake";
+        let is_known_library = is_watched_through_sql && !profile.is_guessed();
         let mut rescue = library.rescue.clone();
         if let Some(rescue) = &mut rescue {
             rescue.name = rescue.name.as_deref().map(clean);

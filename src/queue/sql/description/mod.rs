@@ -74,7 +74,7 @@ impl Description {
         let payload = job.payload.as_deref();
         let recurring = library.recurring.first();
         Self {
-            id: JobId::of(job, profile.library.is_none(), &types.integers),
+            id: JobId::of(job, !types.is_watched_through_sql(), &types.integers),
             payload_bytes: payload.and_then(|sql| bytes_behind(sql, &types.bytes)).map(str::to_owned),
             payload_column: payload.and_then(column_name).map(str::to_owned),
             has_costly_ends: job_type.is_costly || looks_up_times,
@@ -86,7 +86,7 @@ impl Description {
             sortable_times,
             histories_tell_deaths,
             columns: Columns::of(library),
-            habits: Habits::of(profile, library),
+            habits: Habits::of(profile, library, types.is_watched_through_sql()),
             sources: Sources::of(library, &profile.relation()),
             denies_failed_attempts: job.has_failed.as_deref().is_some_and(is_never),
             wake_payload: library.manual_wake_payload().map(str::to_owned),

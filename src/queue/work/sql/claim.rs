@@ -3,6 +3,8 @@
 //! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
 //! `docs/reference/sql/claim.sql` shows a finished statement.
 
+use crate::model::JobState;
+use crate::queue::profile::Role;
 use crate::queue::sql::{
     Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Rows, SentRows, Until, nested,
 };
@@ -28,7 +30,7 @@ impl Builder<'_> {
     }
 
     pub(super) fn due_types(&self, is_claimable: &str) -> Option<Statement> {
-        let column = self.p.columns.job_type.as_ref()?;
+        let column = self.p.column(Role::JobType)?;
         Some(Statement::new(&fill!(
             "claim/due_types.sql",
             job_type = self.p.t(column),
@@ -62,7 +64,7 @@ impl Builder<'_> {
             set_claimed = self.writes().claimed_waiting.join(",\n      "),
             waiting_rows = nested(&choose(&self.rows(&columns, CLAIM), types), 4),
             status = p.status(),
-            ready = quote_literal(&p.states.ready),
+            ready = quote_literal(p.word(JobState::Ready)),
             job_columns = self.job_columns(),
             timed = self.is_timed(),
             run_at = p.run_at(),
@@ -116,7 +118,7 @@ impl Builder<'_> {
     fn due_columns(&self, marks_suspects: bool) -> String {
         let (p, running) = (self.p, self.p.is_running());
         let suspect = format!("coalesce(({running}) and ({}), false)", p.is_suspect_when_expired());
-        let lease_end = p.columns.locked_until.as_ref().map_or_else(|| "0".to_owned(), |until| p.t(until));
+        let lease_end = p.column(Role::LockedUntil).map_or_else(|| "0".to_owned(), |until| p.t(until));
         [
             format!("{}, {} as id", self.place(), p.id()),
             format!("{} as due", p.claim_order()),
@@ -131,16 +133,20 @@ impl Builder<'_> {
 
     /// The columns of a claimed job that its handler gets.
     pub(super) fn job_columns(&self) -> String {
-        let (c, small) = (&self.p.columns, self.is_stored_small());
-        let text = |column: &Option<String>| self.text_or_null(column.as_ref(), "text");
-        let number = |column: &Option<String>| self.sent(column.as_ref());
-        let id = self.work.map_or_else(|| self.sent(Some(&c.id)), |work| format!("{}::text", work.id));
+        let (p, small) = (self.p, self.is_stored_small());
+        let text = |role| self.text_or_null(p.column(role), "text");
+        let number = |role| self.sent(p.column(role));
+        let id = self.work.map_or_else(|| number(Role::Id), |work| format!("{}::text", work.id));
         [
             format!("{id} as id, {} as token", self.returned_token()),
-            format!("{} as job_type", text(&c.job_type)),
-            format!("case when {small} then {} end as payload", text(&c.payload)),
-            format!("{small} as small, {} as key", text(&c.key)),
-            format!("{} as attempts, {} as max_attempts", number(&c.attempts), number(&c.max_attempts)),
+            format!("{} as job_type", text(Role::JobType)),
+            format!("case when {small} then {} end as payload", text(Role::Payload)),
+            format!("{small} as small, {} as key", text(Role::Key)),
+            format!(
+                "{} as attempts, {} as max_attempts",
+                number(Role::Attempts),
+                number(Role::MaxAttempts)
+            ),
             format!("{} as idempotency_key", self.idempotency_key(&id)),
         ]
         .join(",\n    ")
@@ -150,7 +156,7 @@ impl Builder<'_> {
     /// same name. It's null for a UUID, which is unique by itself.
     fn idempotency_key(&self, id: &str) -> String {
         const UUID: &str = "^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$";
-        let stored = self.text_or_null(self.p.columns.idempotency_key.as_ref(), "text");
+        let stored = self.text_or_null(self.p.column(Role::IdempotencyKey), "text");
         if !self.p.is_hand_written() {
             return stored;
         }
@@ -164,7 +170,7 @@ impl Builder<'_> {
 
     /// Whether a job became due later than it was created, so that no wake-up announced it.
     fn is_timed(&self) -> String {
-        let Some(created) = &self.p.columns.created_at else { return "false".to_owned() };
+        let Some(created) = self.p.column(Role::CreatedAt) else { return "false".to_owned() };
         // Adding a second to PostgreSQL's maximum timestamp would raise an error.
         format!(
             "case when {0} < '10000-01-01' then {1} > {0} + interval '1 second' else false end",

@@ -3,6 +3,7 @@
 
 use std::fmt::Display;
 
+use crate::queue::profile::Role;
 use crate::queue::sql::Builder;
 use crate::queue::statement::parameters::{
     DELAYS_S, ERRORS, HOLDER, LEASE_S, REFUNDS, SENT_AGO_S, TOKEN, TOKENS, WANTED_ID, WANTED_IDS,
@@ -124,9 +125,9 @@ impl Builder<'_> {
 
     /// Gives back the jobs of a claim whose answer got lost. `WANTED_IDS` are those that the worker knows it holds.
     pub(super) fn undo_claim(&self) -> Option<Statement> {
-        let (p, c) = (self.p, &self.p.columns);
-        let until = c.locked_until.as_ref()?;
-        let is_own = match (&c.lease_token, &c.locked_by) {
+        let p = self.p;
+        let until = p.column(Role::LockedUntil)?;
+        let is_own = match (p.column(Role::LeaseToken), p.column(Role::LockedBy)) {
             (Some(token), _) => format!("{}::text = {TOKEN}", p.t(token)),
             (None, Some(holder)) => {
                 // Without a token column, a lost claim has the jobs that are leased to the worker, and that it doesn't know of.
@@ -164,7 +165,7 @@ impl Builder<'_> {
     }
 
     pub(super) fn payload(&self) -> Option<Statement> {
-        let payload = self.p.columns.payload.as_ref()?;
+        let payload = self.p.column(Role::Payload)?;
         Some(self.in_chunks(&format!("textsend({}::text)", self.p.t(payload)), TOKEN))
     }
 
@@ -257,7 +258,7 @@ impl Builder<'_> {
     fn is_alive(&self) -> Option<String> {
         match self.work {
             Some(work) => Some(format!("not {}", work.lease_end.as_ref()?.is_over)),
-            None => Some(format!("{} > now()", self.p.t(self.p.columns.locked_until.as_ref()?))),
+            None => Some(format!("{} > now()", self.p.t(self.p.column(Role::LockedUntil)?))),
         }
     }
 }

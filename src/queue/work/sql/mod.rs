@@ -43,7 +43,7 @@ impl Builder<'_> {
             give_back: Some(self.give_back()),
             prune: self.prune(false),
             prune_after: self.prune(true),
-            enqueue: Some(self.enqueue(p.wake_channel_sql().as_deref())),
+            enqueue: Some(self.enqueue(self.types.wake_channel.as_deref())),
             enqueue_quiet: Some(self.enqueue(None)),
             tally: Some(Statement::new(&format!(
                 "select {status}::text as status, count(*) as jobs from {table} t group by 1",

@@ -1,5 +1,6 @@
 //! Statements that delete old finished jobs, a page at a time. They follow the primary key and need no other index.
 
+use crate::queue::profile::Role;
 use crate::queue::sql::Builder;
 use crate::queue::statement::parameters::WANTED_ID;
 use crate::queue::statement::{Statement, fill};
@@ -8,9 +9,8 @@ impl Builder<'_> {
     /// With `after`, the page starts after `WANTED_ID`.
     pub(super) fn prune(&self, after: bool) -> Option<Statement> {
         let p = self.p;
-        let c = &p.columns;
-        let done_at = c.done_at.as_ref().or(c.finished_at.as_ref())?;
-        let created_at = c.created_at.as_ref()?;
+        let done_at = p.column(Role::DoneAt).or(p.column(Role::FinishedAt))?;
+        let created_at = p.column(Role::CreatedAt)?;
         let after = if after {
             format!(" where {} > {WANTED_ID}::{}", p.id(), self.types.id)
         } else {

@@ -501,7 +501,7 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
 pub(super) fn are_of(channels: &[String], queue: &Queue) -> bool {
     let profile = queue.profile();
     let is_shared = || !queue.channels().any(|channel| channel.contains(&profile.table));
-    let library = profile.library_name().filter(|_| is_shared());
+    let library = queue.library_name().filter(|_| is_shared());
     channels.iter().any(|channel| {
         queue.channels().any(|own| own == channel)
             || library.is_some_and(|name| is_named_after(channel, name))

@@ -98,7 +98,7 @@ impl LowMark {
 
     /// Whether the indexes are too costly, and marks don't help.
     pub(super) fn avoids_indexes(&self, queue: &Queue) -> bool {
-        let has_marks = queue.profile().library.is_none() && !self.has_no_blocker;
+        let has_marks = !queue.is_watched_through_sql() && !self.has_no_blocker;
         self.timeouts >= KEEPS_TIMING_OUT || (self.is_sick() && !has_marks)
     }
 

@@ -8,10 +8,10 @@ use crate::support::queue::{
     LONG, OVER, PLAIN, act, act_on_all, ask, claim_one, every_builtin, fill, key, migrated, number, open,
     open_profile, row, run, session, shown, with_queue,
 };
+use crate::support::queue::{changed_profile, column_sql};
 use chrono::{DateTime, Utc};
 use pgwake::model::{JobAction, JobMatch, JobState};
 use pgwake::postgres::Session;
-use pgwake::queue::profile::builtin;
 use pgwake::queue::{Audit, Change, ClaimRequest, Failure, NewJob, Queue};
 use tokio_postgres::Client;
 
@@ -34,7 +34,7 @@ async fn failed(session: &Session, queue: &Queue, client: &Client) -> String {
     let at_the_end = format!(
         "update {} t set attempts = {used}, max_attempts = {allowed} where {}::text = '{id}'",
         p.relation(),
-        p.id()
+        column_sql(p, "id")
     );
     run(client, &at_the_end).await;
     let job = claim_one(session, queue, "w", LONG).await;
@@ -90,13 +90,13 @@ async fn retry_allows_one_more_attempt_and_keeps_the_error() {
         assert_eq!(facts.row.attempts, before.attempts, "no attempt is counted again");
         assert_eq!(facts.row.max_attempts, before.attempts.map(|n| n + 1));
         let due = "select bool_and(now() - coalesce({}, created_at) between '0' and '1 minute') from {}";
-        let (column, relation) = (&queue.profile().columns.run_at, queue.profile().relation());
+        let (column, relation) = (queue.profile().column("run_at").unwrap(), queue.profile().relation());
         let due = due.replacen("{}", column, 1).replacen("{}", &relation, 1);
         assert_eq!(ask(&client, &due).await.unwrap(), "true");
 
         let noted = "select concat_ws('|', acted_by, client, operator, action, how, reason, ledger, job_id, job_type,
                             state_was, attempts_was, run_at_was is not null, acted_at <= now()) from pgwake.actions";
-        let was = &queue.profile().states.failed;
+        let was = queue.profile().word("failed").unwrap();
         let attempts = before.attempts.unwrap();
         let expected = format!(
             "postgres|local socket|ann@desk|retry|one|holder is dead|{}|{id}|mail|{was}|{attempts}|t|t",
@@ -136,7 +136,7 @@ async fn give_up_records_the_operator_and_reason_and_sends_no_wake_up() {
             assert_eq!(facts.row.state, Some(JobState::Failed));
             assert_eq!(facts.error, Some(format!("given up by ann@desk: holder is dead{before}")));
             assert_eq!(facts.row.attempts, attempts);
-            assert_eq!(facts.finished.is_some(), queue.profile().columns.finished_at.is_some());
+            assert_eq!(facts.finished.is_some(), queue.profile().column("finished_at").is_some());
         }
         assert_eq!(ears.take().await, []);
         assert_eq!(
@@ -176,7 +176,7 @@ async fn an_action_skips_a_job_that_changed_since_it_was_shown() {
         let ears = ears(&db, &queue).await;
         let p = queue.profile();
         let relation = p.relation();
-        let run_at = &p.columns.run_at;
+        let run_at = p.column("run_at").unwrap();
         for action in ACTIONS {
             let mut changes = vec![
                 format!("update {relation} set {run_at} = {run_at} + interval '1 microsecond'"),
@@ -312,26 +312,9 @@ async fn actions_work_on_a_table_with_only_the_required_columns() {
         "create table public.bare (id uuid primary key default gen_random_uuid(), state varchar(8) not null, at timestamp)",
     )
     .await;
-    let mut profile = builtin("jobs-plain").unwrap().unwrap();
-    profile.name = "bare".into();
-    profile.table = "bare".into();
-    profile.channel = None;
-    profile.fencing = pgwake::model::Fencing::None;
-    let c = &mut profile.columns;
-    (c.status, c.run_at) = ("state".into(), "at".into());
-    for column in [
-        &mut c.created_at,
-        &mut c.job_type,
-        &mut c.payload,
-        &mut c.attempts,
-        &mut c.max_attempts,
-        &mut c.locked_by,
-        &mut c.locked_until,
-        &mut c.last_error,
-        &mut c.finished_at,
-    ] {
-        *column = None;
-    }
+    let text = "table = 'bare'\nfencing = 'none'\ncolumns = { id = 'id', status = 'state', run_at = 'at' }\n\
+                states = { ready = 'ready', running = 'running', done = 'done', failed = 'failed' }";
+    let profile = pgwake::queue::profile::Profile::parse(text, "bare").unwrap();
     let session = session(&db).await;
     let queue = open_profile(&session, profile).await;
     for (action, state, at) in [
@@ -360,8 +343,7 @@ async fn actions_the_profile_or_role_cannot_support_are_refused_with_a_reason() 
     let client = db.connect().await;
     run(&client, PLAIN).await;
     let session = session(&db).await;
-    let mut profile = builtin("jobs-plain").unwrap().unwrap();
-    profile.states.failed = "done".into();
+    let profile = changed_profile("jobs-plain", &[("failed = \"failed\"", "failed = 'done'")]);
     let queue = open_profile(&session, profile).await;
     for action in ACTIONS {
         let why = queue.action_refusal(action).expect("not offered");
@@ -425,8 +407,8 @@ async fn the_actions_table_is_append_only() {
 /// Inserts `n` failed jobs of type `kind`.
 async fn many_failed(client: &Client, queue: &Queue, kind: &str, n: usize) {
     let p = queue.profile();
-    let (column, failed) = (p.columns.job_type.as_ref().unwrap(), &p.states.failed);
-    let ended = if p.columns.finished_at.is_some() { (", finished_at", ", now()") } else { ("", "") };
+    let (column, failed) = (p.column("job_type").unwrap(), p.word("failed").unwrap());
+    let ended = if p.column("finished_at").is_some() { (", finished_at", ", now()") } else { ("", "") };
     run(
         client,
         &format!(

@@ -33,7 +33,7 @@ end $$";
 #[tokio::test]
 async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting() {
     let mut wrong = Vec::new();
-    for profile in all_builtin().iter().filter(|profile| profile.library.is_some()) {
+    for profile in all_builtin().iter().filter(|profile| profile.library().is_some()) {
         let table = Table::of(&profile.name).await;
         table.sql(SPOIL).await;
         let report = json(&table.run(Whole, &["doctor", "--json"]));

@@ -45,7 +45,7 @@ struct Case {
 impl Case {
     async fn of(server: &Server, name: &str) -> Self {
         let profile = builtin(name).unwrap().unwrap();
-        let keys = serde_json::to_value(&profile.library).unwrap();
+        let keys = serde_json::to_value(profile.library()).unwrap();
         let current_release = keys["like"].as_str().unwrap_or(name).to_owned();
         let db = database_on(server).await;
         let client = db.connect().await;
@@ -138,7 +138,7 @@ async fn check_library(server: &Server, name: &str) {
         assert!(
             case.reason()
                 .await
-                .starts_with(case.profile.library.as_ref().unwrap().library.trim_end_matches(" inbox")),
+                .starts_with(case.profile.library().unwrap().library.trim_end_matches(" inbox")),
             "{name}"
         );
         return;
@@ -165,7 +165,7 @@ async fn check_library(server: &Server, name: &str) {
 async fn every_library() {
     let names: Vec<String> = all_builtin()
         .into_iter()
-        .filter(|profile| profile.library.is_some())
+        .filter(|profile| profile.library().is_some())
         .map(|profile| profile.name)
         .collect();
     let server = server();

@@ -118,8 +118,8 @@ async fn the_suggested_indexes_make_a_large_backlog_readable() {
         let loaded = Fixture::changed(fixture, &backlog).await;
         let client = loaded.db.connect().await;
         let (session, queue) = loaded.open().await;
-        let advice = queue.missing_figures().unindexed().filter_map(|(_, why)| why.split_once("add: "));
-        for index in advice.map(|(_, index)| index).collect::<BTreeSet<_>>() {
+        let advice = queue.missing_figures().unindexed().filter_map(|(_, lack)| lack.index.as_deref());
+        for index in advice.collect::<BTreeSet<_>>() {
             run(&client, index).await;
         }
         run(&client, "analyze").await;

@@ -157,7 +157,8 @@ fn a_profile_takes_from_a_built_in_one_what_it_neither_sets_nor_removes() {
                 [job]\nkind = 't.data'\n[give_up]\nset = 'state = 1'";
     let mine = Profile::parse(text, "mine.toml").unwrap();
     assert_eq!((mine.name.as_str(), mine.table.as_str()), ("mine", "job"));
-    let (mine, builtin) = (mine.library.unwrap(), Profile::find("pg-boss").unwrap().library.unwrap());
+    let builtin = Profile::find("pg-boss").unwrap();
+    let (mine, builtin) = (mine.library().unwrap(), builtin.library().unwrap());
     assert_eq!((mine.job.kind.as_deref(), &mine.job.id), (Some("t.data"), &builtin.job.id));
     assert_eq!(mine.sources(JobState::Ready), builtin.sources(JobState::Ready));
     assert!(mine.pauses.is_none() && mine.sources(JobState::Blocked).is_empty());

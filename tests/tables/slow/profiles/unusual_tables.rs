@@ -6,6 +6,7 @@ use crate::support::queue::{
     LONG, OVER, PLAIN, act, ask, claim, claim_one, conninfo, fill, ids, key, lease_of, open_profile,
     release_expired, run, shown,
 };
+use crate::support::queue::{changed_profile, column_sql};
 use crate::support::{Db, database};
 use pgwake::model::JobAction;
 use pgwake::postgres::Session;
@@ -70,7 +71,12 @@ fn odd_profile() -> Profile {
 /// Takes jobs on one queue through their whole life cycle.
 async fn live(db: &Db, session: &Session, queue: &Queue) {
     let p = queue.profile();
-    let state = format!("select {} from {} t where {}::text = ", p.status(), p.relation(), p.id());
+    let state = format!(
+        "select {} from {} t where {}::text = ",
+        column_sql(p, "status"),
+        p.relation(),
+        column_sql(p, "id")
+    );
     let client = db.connect().await;
     let state_of = async |id: &str| ask(&client, &format!("{state} '{id}'")).await.unwrap();
     let channel = queue.channel().unwrap().to_owned();
@@ -85,7 +91,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
     assert_eq!(ears.take().await.len(), 1);
     assert!(queue.wake(session).await.unwrap());
     assert_eq!(ears.take().await.len(), 1);
-    assert_eq!(state_of(&first).await, p.states.ready);
+    assert_eq!(state_of(&first).await, p.word("ready").unwrap());
     assert_eq!(queue.counts(session, 5).await.unwrap().ready, Some((5, true)));
     assert_eq!(
         queue.next_due(session, Mark::HEAD, &JobFilter::default(), false).await.unwrap(),
@@ -101,12 +107,12 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
     assert_eq!(queue.counts(session, 9).await.unwrap().expired, Some((1, false)));
     let again = claim_one(session, queue, "w", LONG).await;
     assert_eq!((again.id.as_str(), again.attempt, again.was_expired), (first.as_str(), Some(2), true));
-    assert_eq!(state_of(&first).await, p.states.running);
+    assert_eq!(state_of(&first).await, p.word("running").unwrap());
     assert_eq!(queue.done(session, &[key(&late)]).await.unwrap().lost, std::slice::from_ref(&first));
     assert_eq!(queue.renew(session, &[key(&late)], LONG).await.unwrap().lost, std::slice::from_ref(&first));
     assert_eq!(queue.renew(session, &[key(&again)], LONG).await.unwrap().recorded[0], first);
     assert_eq!(queue.done(session, &[key(&again)]).await.unwrap().recorded, std::slice::from_ref(&first));
-    assert_eq!(state_of(&first).await, p.states.done);
+    assert_eq!(state_of(&first).await, p.word("done").unwrap());
 
     // leases and release
     let leases = queue.leases(session, 9).await.unwrap();
@@ -131,7 +137,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
         }
         assert_eq!(failed.gave_up, Vec::<String>::new());
     }
-    assert_eq!(state_of(&moved.id).await, p.states.failed);
+    assert_eq!(state_of(&moved.id).await, p.word("failed").unwrap());
     assert_eq!(queue.counts(session, 9).await.unwrap().failed, Some((1, false)));
 
     // give back, release in bulk, expire on the last attempt
@@ -150,11 +156,17 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
         1,
         "its last attempt"
     );
-    let over = format!("update {} t set {} = now() where {}", p.relation(), until(p), p.is_running());
+    let running = pgwake::text::quote_literal(p.word("running").unwrap());
+    let over = format!(
+        "update {} t set {} = now() where {} = {running}",
+        p.relation(),
+        until(p),
+        column_sql(p, "status")
+    );
     run(&client, &over).await;
     let claim = queue.claim_with(session, &ClaimRequest::new("w", 9, LONG)).await.unwrap();
     assert_eq!((claim.gave_up, claim.jobs.len()), (1, 3), "the dead one is not run again");
-    assert_eq!(state_of(&next.id).await, p.states.failed);
+    assert_eq!(state_of(&next.id).await, p.word("failed").unwrap());
 
     // schedule a job for later
     let at = Some(chrono::Utc::now() + chrono::Duration::hours(1));
@@ -165,7 +177,7 @@ async fn live(db: &Db, session: &Session, queue: &Queue) {
 }
 
 fn until(p: &Profile) -> String {
-    pgwake::text::quote_ident(p.columns.locked_until.as_ref().unwrap())
+    pgwake::text::quote_ident(p.column("locked_until").unwrap())
 }
 
 /// Runs the life cycle on `ODD_TABLE` with these id and token types, after running the SQL in `change`.
@@ -246,9 +258,10 @@ async fn a_missing_schema_table_or_column_gets_a_one_line_error_with_advice() {
     assert!(line.contains(r#""Ma.in ""S""""#) && line.contains("profile"), "{line}");
 
     run(&db.connect().await, PLAIN).await;
-    let mut profile = builtin("jobs-plain").unwrap().unwrap();
-    profile.columns.last_error = Some("Last Error".into());
-    profile.columns.key = Some("ke\"y".into());
+    let profile = changed_profile(
+        "jobs-plain",
+        &[("last_error = \"last_error\"", "last_error = 'Last Error'\nkey = 'ke\"y'")],
+    );
     let line = refused(&session, profile).await;
     assert!(line.contains(r#""Last Error""#) && line.contains(r#""ke""y""#), "{line}");
     assert!(

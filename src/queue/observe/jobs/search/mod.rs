@@ -168,7 +168,7 @@ impl Queue {
         }
         // With a column for any end, undated successes are only a warning.
         let has_end_column = self.inner.library.job.finished_at.is_some()
-            || self.profile().layout.as_ref().is_some_and(|layout| layout.has(Role::FailedAt));
+            || self.profile().layout().is_some_and(|layout| layout.has(Role::FailedAt));
         let lacks_ends = only.goes_by_time_ended() && !has_end_column;
         let error = (lacks_ends && sliced.contains(&JobState::Done))
             .then(|| Error::NotApplicable("this table doesn't record when a job succeeded".to_owned()));

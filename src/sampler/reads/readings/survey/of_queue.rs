@@ -227,7 +227,7 @@ impl Survey {
             return;
         }
         let mut surveyed = Surveyed { swept_since: Some(now), ..Surveyed::default() };
-        surveyed.why_age = queue.missing_figures().why(Part::Oldest).map(str::to_owned);
+        surveyed.why_age = queue.missing_figures().why(Part::Oldest).map(ToString::to_string);
         let mut places = self.places.clone();
         for of_state in &found {
             let state = of_state.state;
