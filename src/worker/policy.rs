@@ -1,5 +1,6 @@
 //! How a worker behaves on an application's table, where it's a guest. `w` and `pgwake work` both get that from here.
 
+#[cfg(feature = "program")]
 use crate::config::{Handling, WorkerSettings};
 
 /// The default is that of an embedded worker, whose program has chosen its settings.
@@ -32,6 +33,7 @@ pub(crate) enum Brake {
     Service,
 }
 
+#[cfg(feature = "program")]
 impl Policy {
     /// `jobs_at_once` is what a person has asked for, with `--concurrency` or in the dialog. It goes into `settings`.
     pub(crate) fn of_guest(
