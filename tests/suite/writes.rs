@@ -68,6 +68,7 @@ impl Writes {
             "kept" => value == was,
             "+1" => value.is_number() && value.as_i64() == was.as_i64().map(|number| number + 1),
             "now" => self.time_in(value).is_some_and(|time| during.contains(&time)),
+            "now if null" => was.is_null() && self.fits("now", was, value, during),
             word => *value == word || serde_json::from_str::<Value>(word).is_ok_and(|json| json == *value),
         }
     }

@@ -24,7 +24,7 @@ impl Design {
         add(&[Release, Retry, GiveUp, RunNow], "updated_at", "now");
         add(&[Retry, RunNow], "run_at", "now");
         // A due time that's null, although its column has a default, becomes the present.
-        add(&[Release], "run_at", "kept|now");
+        add(&[Release], "run_at", "kept|now if null");
         add(&[Release, Retry], "status", &self.word("ready"));
         add(&[Release, Retry, GiveUp], "locked_at", unset);
         for role in ["locked_by", "locked_until", "lease_token"] {

@@ -77,7 +77,9 @@ async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Chang
     command.extend(live.then_some("--live"));
     command.extend(options);
     let ran = exam.table.run(&command);
-    if change != Change::ReleaseExpired || !ran.err.contains("is only assumed") {
+    // Their rows have only the time of the claim.
+    let is_limit_assumed = matches!(exam.table.built_in, Some("laravel" | "river"));
+    if change != Change::ReleaseExpired || !is_limit_assumed {
         return ran;
     }
     // Even then, no lease that's within its limit may go.
