@@ -24,7 +24,7 @@ const KEYS: [(&str, &str, Wanted); 15] = [
     ("7", "the events", |t| t.contains("newest first")),
     ("6", "the wake-ups", |t| t.contains("╭ Live")),
     ("5", "the sessions", |t| t.contains("K end session")),
-    ("4", "the workers", |t| t.contains("╭ 4 Workers") && !t.contains("K end session")),
+    ("4", "the workers", |t| t.contains("├ 4 Workers") && !t.contains("K end session")),
     ("?", "the help", |t| t.contains("Keys on the")),
     ("\x1b", "no help", |t| !t.contains("Keys on the")),
     ("2", "the backlog", |t| t.contains("Jobs by type")),
@@ -74,7 +74,7 @@ pub async fn all(conninfo: &str, db: &tokio_postgres::Client) {
     .await
     .unwrap();
     let mut run = Running::start(&[conninfo]);
-    run.wait("a live screen", |t| t.contains("worker-0") && t.contains("● listening"));
+    run.wait("a live screen", |t| t.contains("worker-0") && t.contains("● pgwake listens"));
     say("while the server answers", press_all(&mut run));
     let pids = backends(db).await;
     // Freeze all of the dashboard's backends, so that running and new queries hang.

@@ -35,6 +35,8 @@ pub(crate) struct Estimator {
     missing: MissingWorkers,
     balance: Balance,
     rollbacks: Rollbacks,
+    /// For the next pass.
+    inserters: Vec<String>,
     pace: Progress,
     named_queues: NamedQueues,
     /// These three are from the first round, for the second.
@@ -107,6 +109,11 @@ impl Estimator {
         self.vanished.since_vacuum = changes.and_then(|changes| changes.since_vacuum);
     }
 
+    /// Call it before [`Estimator::count`], with the transactions that hold the lock on the ids' sequence.
+    pub(crate) fn add_inserters(&mut self, transactions: Vec<String>) {
+        self.inserters = transactions;
+    }
+
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
         self.runs.add_glimpse(leases, at);
     }
@@ -166,6 +173,7 @@ impl Estimator {
             Err(why) => Err(why),
         };
         let mut counts = JobCounts::new(now, arrived, &sample.counts);
+        counts.inserters = take(&mut self.inserters);
         counts.lacks_state &= !read.counts_unmarked;
         let entry = if sample.counts.has_earlier(now) {
             let open = Counts { failed: Reading::default(), ..sample.counts.clone() };

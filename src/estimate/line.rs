@@ -8,6 +8,7 @@
 //!    ids name no queue, so they count only while `named_queues` doesn't put them down to another.
 //! 4. Up to ten such jobs are leftovers, and so is any job after a week. The job behind them says how late the queue is. More
 //!    are a type that starves.
+//! 5. While the first jobs keep leaving, no further job counts as left behind. Parallel claims and unused ids only make it look so.
 //!
 //! Example: jobs 1, 2 and 3 have waited for 600, 20 and 10 s. In the next pass, job 2 is done. So job 1 is left behind, and the
 //! others have waited for 10 s.
@@ -17,7 +18,8 @@ use chrono::{DateTime, Utc};
 use super::history::Sums;
 use super::observation::{FirstJobs, Followed};
 use crate::model::constants::{
-    FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
+    FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S,
+    WAITS_S,
 };
 use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, QueuePace, Sample, Served, UnheardJob};
 use crate::queue::FirstJob;
@@ -40,6 +42,8 @@ struct Waiting {
     are_ids_of_others: bool,
     /// Ids up to this one were gone before it was seen to wait. A retried job has an old id, but they didn't pass it.
     joined_after: Option<i64>,
+    /// Whether it has been left behind while the front of the line stood still.
+    has_stood: bool,
     /// Set if a listener was away when it became due.
     listener_back: Option<ListenerBack>,
 }
@@ -89,6 +93,9 @@ pub(super) struct LineWatch {
     last_gone: Option<i64>,
     /// A new job that was due before this time hasn't joined at the end of the line.
     last_front: DateTime<Utc>,
+    /// Whether the first job has left in this pass, and when one last did.
+    has_first_left: bool,
+    first_left_at: Option<DateTime<Utc>>,
 }
 
 impl LineWatch {
@@ -162,6 +169,7 @@ impl LineWatch {
                 && vanished.iter().any(|job| job.named_queue == own && is_behind(job));
         }
         self.add(read);
+        self.has_first_left = left.first_left;
         left
     }
 
@@ -248,6 +256,10 @@ impl LineWatch {
         let before_gap = newest.zip(not_run).map(|(id, jobs)| id.saturating_sub(jobs + gap));
         self.last_front = self.first_due().unwrap_or(sample.taken_at);
         self.last_gone = before_gap.map(|id| id.saturating_add(gap));
+        if self.has_first_left {
+            self.first_left_at = Some(sample.taken_at);
+        }
+        let does_front_move = self.does_front_move(sample.taken_at);
         for known in &mut self.waiting {
             let due = known.job.due;
             // A job that was scheduled has an old id, although nothing may have run since it became due.
@@ -272,7 +284,12 @@ impl LineWatch {
                 known.is_passed_in_queue = false;
                 known.are_later_ids_gone = false;
             }
+            known.has_stood |= known.is_left_behind() && !does_front_move;
         }
+    }
+
+    fn does_front_move(&self, now: DateTime<Utc>) -> bool {
+        self.first_left_at.is_some_and(|at| (now - at).as_seconds_f64() < JUST_NOW_S)
     }
 
     /// Adds what is known about each job's own named queue.
@@ -314,8 +331,18 @@ impl LineWatch {
         let waited_s = |known: &Waiting| (now - known.job.due).as_seconds_f64().max(0.0);
         let is_forgotten = |known: &Waiting| now - known.job.due > FORGOTTEN_AFTER;
         let first = self.waiting.first()?;
+        let is_left_behind =
+            |known: &Waiting| known.is_left_behind() && (known.has_stood || !self.does_front_move(now));
         let mut overtaken =
-            self.waiting.iter().take_while(|known| known.is_left_behind() || is_forgotten(known)).count();
+            self.waiting.iter().take_while(|known| is_left_behind(known) || is_forgotten(known)).count();
+        // Workers take the jobs of one batch in any order, so its missing ids pass none of them.
+        while let Some([last, next]) = self.waiting.get(overtaken.saturating_sub(1)..=overtaken)
+            && !last.is_passed_in_queue
+            && !is_forgotten(last)
+            && last.job.due == next.job.due
+        {
+            overtaken -= 1;
+        }
         let mut forgotten = 0;
         if self.skips_forgotten {
             forgotten = self.waiting[..overtaken].iter().filter(|known| is_forgotten(known)).count();

@@ -1,15 +1,13 @@
 //! Sentences on things that pgwake didn't see happen, but finds on record: for the list of events and for reports.
 
-use std::collections::HashMap;
-
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::{Audited, Pause, Quality, Reading, Rebuilt, RosterChange, RosterEvent};
 use crate::text::{age, count, counted, worker_name};
 
 const HOUR: TimeDelta = TimeDelta::hours(1);
-/// Of the workers that started or died, this many are named.
-const NAMED: usize = 10;
+/// Of the workers in one sentence, this many are named.
+const NAMED: usize = 4;
 /// Seconds for which something must have lasted to be worth a line.
 const LASTED_S: f64 = 30.0;
 /// A backlog of fewer jobs is no event.
@@ -21,7 +19,6 @@ const FAILURES: u64 = 5;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Happening {
     pub at: DateTime<Utc>,
-    pub is_bad: bool,
     pub text: String,
 }
 
@@ -30,7 +27,7 @@ pub(crate) fn turning_points(reading: &Reading<Rebuilt>) -> Vec<Happening> {
     let (Some(past), Some(read_at)) = (reading.value(), reading.at()) else { return Vec::new() };
     let began = |seconds: f64, text: String| {
         let at = read_at.checked_sub_signed(TimeDelta::try_seconds(seconds as i64)?)?;
-        (seconds >= LASTED_S).then_some(Happening { at, is_bad: true, text })
+        (seconds >= LASTED_S).then_some(Happening { at, text })
     };
     let lately = &past.stretches[..past.stretches.len().min(60)];
     let has_failures = lately.iter().filter_map(|stretch| stretch.failed).sum::<u64>() >= FAILURES;
@@ -71,42 +68,47 @@ pub(crate) fn describe_past(reading: &Reading<Rebuilt>) -> Option<String> {
     Some(format!("in the {} before pgwake started: {totals}{notes}", age(past.length_s())))
 }
 
-/// The starts and ends of workers, as far as they're in the last hour.
-pub(crate) fn of_workers(mut events: Vec<RosterEvent>, now: DateTime<Utc>) -> Vec<Happening> {
+/// Oldest first.
+pub(crate) fn of_last_hour(mut events: Vec<RosterEvent>, now: DateTime<Utc>) -> Vec<RosterEvent> {
     events.retain(|event| now - event.at < HOUR);
-    events.sort_unstable_by(|a, b| (b.at, &b.worker).cmp(&(a.at, &a.worker)));
-    let mut so_far: HashMap<RosterChange, usize> = HashMap::new();
-    let mut all = Vec::new();
-    for event in events {
-        let (name, session) = (worker_name(&event.worker), &event.worker);
-        let (one, more) = match event.change {
-            RosterChange::Started => (format!("{name} started"), "more workers started"),
-            RosterChange::SignedOff | RosterChange::SessionEnded => {
-                (format!("{name} left"), "more workers left")
-            }
-            RosterChange::ListenerEnded => {
-                (format!("the listener of {session} ended"), "more listeners ended")
-            }
-            RosterChange::Died => (format!("{name} went silent"), "more workers went silent"),
-            RosterChange::SessionBegan => (format!("a worker started ({session})"), "more workers started"),
-            RosterChange::NamelessSessionEnded => {
-                (format!("a worker disconnected ({session})"), "more workers disconnected")
-            }
-            RosterChange::UnclearSessionEnded => (
-                format!("a session ended that may have been a worker's ({session})"),
-                "more sessions ended",
-            ),
-        };
-        let newer = so_far.entry(event.change).or_default();
-        let text = match *newer {
-            ..NAMED => one,
-            NAMED => more.to_owned(),
-            _ => continue,
-        };
-        *newer += 1;
-        all.push(Happening { at: event.at, is_bad: event.change == RosterChange::Died, text });
+    events.sort_unstable_by(|a, b| (a.at, &a.worker).cmp(&(b.at, &b.worker)));
+    events
+}
+
+/// The starts and ends of workers in the last hour.
+pub(crate) fn of_workers(events: Vec<RosterEvent>, now: DateTime<Utc>) -> Vec<Happening> {
+    let describe = |event: RosterEvent| Happening {
+        at: event.at,
+        text: describe_workers(event.change, &[event.worker]),
+    };
+    of_last_hour(events, now).into_iter().map(describe).collect()
+}
+
+/// `relay-a on 10.0.0.7 and relay-b on 10.0.0.8 connected`. A session says nothing about the process behind it.
+pub(crate) fn describe_workers(change: RosterChange, names: &[String]) -> String {
+    let (verb, has_row) = match change {
+        RosterChange::Started => ("started", true),
+        RosterChange::SignedOff => ("left", true),
+        RosterChange::Died => ("went silent", true),
+        RosterChange::SessionBegan => ("connected", false),
+        RosterChange::ListenerEnded => ("ended", false),
+        RosterChange::SessionEnded | RosterChange::NamelessSessionEnded => ("disconnected", false),
+        RosterChange::UnclearSessionEnded => ("disconnected, and may have run jobs", false),
+    };
+    let mut named = Vec::new();
+    for name in names.iter().take(NAMED) {
+        named.push(if has_row { worker_name(name) } else { name.clone() });
     }
-    all
+    if names.len() > NAMED {
+        named.push(format!("{} more", count((names.len() - NAMED) as u64)));
+    }
+    let last = named.pop().unwrap_or_default();
+    let who = if named.is_empty() { last } else { format!("{} and {last}", named.join(", ")) };
+    match (change, names.len()) {
+        (RosterChange::ListenerEnded, 1) => format!("the listener of {who} {verb}"),
+        (RosterChange::ListenerEnded, _) => format!("the listeners of {who} {verb}"),
+        _ => format!("{who} {verb}"),
+    }
 }
 
 /// `39 jobs released by ops@db-1: stuck after the deploy`. `jobs` may be the sum of several entries.

@@ -4,8 +4,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use crate::model::{
-    BudgetState, ClaimOutcome, Link, Listen, Message, Reconnected, ScanReason, Wake, WorkerEvent,
-    lease_lost,
+    BudgetState, ClaimOutcome, Link, Listen, Message, Reconnected, Wake, WorkerEvent, lease_lost,
 };
 use crate::text::{age, count, counted};
 
@@ -131,12 +130,10 @@ fn worker_text(event: &WorkerEvent) -> Option<String> {
             let why = trouble.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
             format!("worker stopped{back}{why}")
         }
-        WorkerEvent::Drained { jobs: 0, .. } => return None,
-        WorkerEvent::Drained { queue, reason, jobs } => found_text(queue, *reason, *jobs, 1),
         WorkerEvent::Claim { outcome: ClaimOutcome::Contended, queue, .. } => {
             format!("{queue}: claim found only rows locked by others")
         }
-        WorkerEvent::Claim { .. } => return None,
+        WorkerEvent::Claim { .. } | WorkerEvent::Drained { .. } => return None,
         WorkerEvent::ClaimFailed { queue, loss } => format!("{queue}: claim failed: {loss}"),
         WorkerEvent::Lost { queue, id, what, unanswered } => {
             format!("{queue}: job {id}: {}", lease_lost(what, *unanswered))
@@ -181,22 +178,6 @@ pub(crate) fn reconnect_text(event: &Reconnected) -> String {
     format!("{worker} reconnected{away}{reason}")
 }
 
-/// Formats a line such as `jobs: 1,004 jobs found by wake-ups in 2 scans`.
-pub fn found_text(queue: &str, reason: ScanReason, jobs: u64, scans: u64) -> String {
-    let by = match reason {
-        ScanReason::Startup => {
-            let were = if jobs == 1 { "was" } else { "were" };
-            return format!("{queue}: {} {were} waiting when the worker started", counted(jobs, "job"));
-        }
-        ScanReason::Notify if scans == 1 => "a wake-up",
-        ScanReason::Notify => "wake-ups",
-        ScanReason::Fallback => "the fallback scan",
-        ScanReason::Reconnect => "the reconnect scan",
-    };
-    let scans = if scans == 1 { String::new() } else { format!(" in {} scans", count(scans)) };
-    format!("{queue}: {} found by {by}{scans}", counted(jobs, "job"))
-}
-
 /// Names a few channels, or counts many.
 fn name_channels(channels: &[String]) -> String {
     match channels.len() {
@@ -208,7 +189,7 @@ fn name_channels(channels: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{ErrorDetails, Note};
+    use crate::model::{ErrorDetails, Note, ScanReason};
 
     fn claim(jobs: u64) -> Message {
         let outcome = if jobs > 0 { ClaimOutcome::Got } else { ClaimOutcome::Empty };

@@ -16,5 +16,5 @@ pub(crate) mod types;
 
 pub use json::{lease, status};
 pub(crate) use log::reconnect_text;
-pub use log::{Log, event_text, found_text};
+pub use log::{Log, event_text};
 pub use text::{leases, status as status_text};

@@ -56,6 +56,11 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         for line in verdict_lines(&found, first_note.as_deref()) {
             let _ = writeln!(out, "  {line}");
         }
+        let rows = tracker.problem_rows(s);
+        let leader = rows.first().filter(|row| row.finding.name == found.name);
+        if let Some(step) = leader.and_then(|row| row.describe_step(tracker.facts(s))) {
+            let _ = writeln!(out, "  next step: {step}");
+        }
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
         out += &status_figures::figures(s, tracker);
@@ -64,7 +69,6 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
             let _ = writeln!(out, "  finished jobs aren't read: {gap}");
         }
         list_findings(&mut out, &tracker.assessment(s).verdicts, &found, at == 0);
-        let rows = tracker.problem_rows(s);
         // Failures that go on are among the findings.
         for row in rows.iter().filter(|row| row.summary.failed_jobs > 0 && row.is_quiet()) {
             let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);

@@ -2,17 +2,20 @@
 
 use super::one_job::Scene;
 use crate::config::Thresholds;
+use crate::model::ShownJob;
 use crate::postgres::Error;
 use crate::queue::{Outcome, Span};
 use crate::text::age;
 
 /// Enough of the newest ends to find one of the last minute.
 const ENDS: i64 = 100;
+/// A few stuck leases come before those of the workers that are busy.
+const LEASES: i64 = 1_000;
 
 /// `None` if jobs don't wait, jobs get done, or a release may free what the others wait for. It's only a hint, so a figure
 /// that can't be read, or only without an index, gives none.
-pub(super) async fn warning(scene: Scene<'_>) -> Result<Option<String>, Error> {
-    match stalled_s(scene).await {
+pub(super) async fn warning(scene: Scene<'_>, released: &[ShownJob]) -> Result<Option<String>, Error> {
+    match stalled_s(scene, released).await {
         Ok(seconds) => Ok(seconds.map(|seconds| {
             format!("A release starts no worker, and a ready job has waited {} already.", age(seconds))
         })),
@@ -21,7 +24,10 @@ pub(super) async fn warning(scene: Scene<'_>) -> Result<Option<String>, Error> {
     }
 }
 
-async fn stalled_s(Scene { session, queue, .. }: Scene<'_>) -> Result<Option<f64>, Error> {
+async fn stalled_s(
+    Scene { session, queue, now, .. }: Scene<'_>,
+    released: &[ShownJob],
+) -> Result<Option<f64>, Error> {
     if !queue.is_oldest_cheap(session).await? {
         return Ok(None);
     }
@@ -36,6 +42,13 @@ async fn stalled_s(Scene { session, queue, .. }: Scene<'_>) -> Result<Option<f64
         let logged = ends.types.iter().flat_map(|of| &of.logged);
         let mut successes = logged.filter(|end| end.outcome == Outcome::Succeeded).filter_map(|end| end.at);
         if successes.any(|at| ends.now - at <= late_s) {
+            return Ok(None);
+        }
+    }
+    // Where finished jobs are deleted, only a new lease shows a worker that takes jobs.
+    for lease in queue.leases(session, LEASES).await? {
+        let may_be_new = lease.since.is_none_or(|since| (now - since).as_seconds_f64() <= late_s);
+        if may_be_new && !lease.is_expired(now) && released.iter().all(|job| job.id != lease.id) {
             return Ok(None);
         }
     }

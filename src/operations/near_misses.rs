@@ -2,7 +2,7 @@
 //!
 //! A person who sees "75 failed jobs" in a preview, and 136 in the list behind it, needs to know where the others are.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use super::examples::clock;
 use super::one_job::Scene;
@@ -11,6 +11,7 @@ use crate::postgres::Error;
 use crate::text::counted;
 
 const MOST_COUNTED: i64 = 10_000;
+const OTHER_STATE: &str = "in another state";
 
 pub(super) struct NearMisses {
     /// Such as `61 older jobs left alone: failed before 06:41:07`.
@@ -26,7 +27,7 @@ pub(super) async fn count(
     taken: &[ShownJob],
 ) -> Result<Option<NearMisses>, Error> {
     let Scene { session, queue, action, now, .. } = scene;
-    let (wider, noun, why) = match only.ended_since {
+    let (wider, noun, mut why) = match only.ended_since {
         Some(since) if action == JobAction::Retry => (
             JobMatch { ended_since: None, ended_before: Some(since), ..only.clone() },
             "older job",
@@ -47,9 +48,14 @@ pub(super) async fn count(
         Err(_) => return Ok(None),
     };
     let taken: HashSet<&String> = taken.iter().map(|job| &job.id).collect();
-    let jobs = found.jobs.iter().filter(|other| !taken.contains(&other.job.id)).count() as u64;
+    let others = Vec::from_iter(found.jobs.iter().filter(|other| !taken.contains(&other.job.id)));
+    let jobs = others.len() as u64;
     if jobs == 0 {
         return Ok(None);
+    }
+    let states = BTreeSet::from_iter(others.iter().filter_map(|other| Some(other.job.state?.word())));
+    if why == OTHER_STATE && !states.is_empty() {
+        why = Vec::from_iter(states).join(" or ");
     }
     let at_least = if found.more { "≥" } else { "" };
     Ok(Some(NearMisses {
@@ -87,7 +93,7 @@ fn why_others_stay(only: &JobMatch) -> Option<&'static str> {
     match (only.state, only.older_than_s) {
         _ if only.is_unclaimable => None,
         (Some(_), Some(_)) => Some("not that late"),
-        (Some(_), None) => Some("in another state"),
+        (Some(_), None) => Some(OTHER_STATE),
         (None, _) => None,
     }
 }

@@ -40,7 +40,8 @@ pub(super) async fn add_warnings(
     let assumption = scene.queue.lease_assumption();
     preview.release = Some(Release { leases, late_result, assumption, assumed_end, warnings: 0 });
     word_warnings(preview);
-    preview.warnings.extend(super::idle_queue::warning(scene).await?);
+    let idle = super::idle_queue::warning(scene, &preview.jobs).await?;
+    preview.warnings.extend(idle);
     Ok(())
 }
 

@@ -15,7 +15,7 @@ mod setup;
 
 pub(crate) use catalog::unknown_tables;
 pub(crate) use loops::attention::Shown;
-pub use loops::event_buffer::{EventBuffer, log_note};
+pub use loops::event_buffer::EventBuffer;
 pub use loops::fast_loop::{Sampler, pause};
 pub(crate) use loops::fleet::{Crowdings, FleetSetup, Origin, Patterns, watch_fleet};
 pub(crate) use loops::runner::{Controls, Depth, Progress, Runner};

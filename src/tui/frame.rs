@@ -192,7 +192,7 @@ fn listener(ui: Ui<'_>) -> Vec<Piece> {
         ListenState::Up { .. } if ui.app.facts().is_some_and(|facts| !world.knows_channel(facts)) => {
             connected()
         }
-        ListenState::Up { .. } => vec![ui.piece("● ", Role::Ok), ui.piece("listening", Role::Text)],
+        ListenState::Up { .. } => vec![ui.piece("● ", Role::Ok), ui.piece("pgwake listens", Role::Text)],
         ListenState::Down { loss, .. }
             if loss.is_connection_limit() && matches!(world.link, LinkState::Up) =>
         {

@@ -46,6 +46,7 @@ impl Run {
         if let Some(local) = &self.heartbeat.local {
             local.set(Vec::new());
         }
+        self.report_drain_totals();
         self.emit(WorkerEvent::Stopped { given_back, trouble: None });
         // A drain can't leave the jobs that it couldn't give back to a next worker.
         let kept = self.inflight.len().saturating_sub(kept_results) as u64;

@@ -38,7 +38,7 @@ async fn r_and_enter_release_an_expired_lease_and_write_the_audit_log() {
     let db = migrated().await;
     scene(&db, 3).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait("the overview", |t| t.contains("● listening") && t.contains("gone"));
+    screen.wait("the overview", |t| t.contains("● pgwake listens") && t.contains("gone"));
     screen.press("3");
     screen.wait("the leases, expired first", |t| {
         t.contains("expired") && t.find("gone").zip(t.find("alive")).is_some_and(|(a, b)| a < b)
@@ -174,7 +174,7 @@ async fn a_killed_listener_is_shown_with_its_sqlstate_and_comes_back() {
     let db = migrated().await;
     scene(&db, 0).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     // On the Overview, a third event would push the loss out.
     screen.press("7");
     db.connect()
@@ -195,17 +195,17 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     let db = database_on(&server).await;
     scene(&db, 5).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait("the first sample", |t| t.contains("● listening") && t.contains("sampled"));
+    screen.wait("the first sample", |t| t.contains("● pgwake listens") && t.contains("sampled"));
     server.stop_only(Halt::Fast).unwrap();
     screen.wait("the loss", |t| t.contains("disconnected") || t.contains("lost") || t.contains("57P01"));
     screen.wait("old numbers, and no false light", |t| {
-        t.contains("numbers are stale") && !t.contains("● listening")
+        t.contains("numbers are stale") && !t.contains("● pgwake listens")
     });
     server.start_again().unwrap();
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.wait("live again", |t| t.contains("notify buffer 0%") && !t.contains("disconnected"));
     server.stop_only(Halt::Immediate).unwrap();
-    screen.wait("the second loss", |t| t.contains("disconnected") && !t.contains("● listening"));
+    screen.wait("the second loss", |t| t.contains("disconnected") && !t.contains("● pgwake listens"));
     screen.press("q");
     let (code, took) = screen.end();
     assert_eq!(code, 0);
@@ -217,7 +217,7 @@ async fn a_locked_or_missing_table_is_reported_until_it_is_back() {
     let db = migrated().await;
     scene(&db, 5).await;
     let screen = Screen::start(&[db.conninfo(), "--profile", "jobs"], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     let client = db.connect().await;
     client.batch_execute("begin; lock table pgwake.jobs in access exclusive mode").await.unwrap();
     // The events below the verdict may keep either word.
@@ -263,7 +263,7 @@ async fn the_dashboard_survives_every_key_on_every_screen() {
     let db = migrated().await;
     scene(&db, 5).await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait("the overview", |t| t.contains("● listening") && t.contains("gone"));
+    screen.wait("the overview", |t| t.contains("● pgwake listens") && t.contains("gone"));
     let ends = [Action::Quit, Action::Suspend];
     let mut keys: Vec<Key> =
         KEYS.iter().filter(|b| !ends.contains(&b.action)).flat_map(|b| b.keys.iter().copied()).collect();
@@ -292,7 +292,7 @@ async fn signals_end_the_dashboard_gracefully_and_restore_the_terminal() {
     scene(&db, 1).await;
     for signal in ["TERM", "HUP", "INT"] {
         let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-        screen.wait_for("● listening");
+        screen.wait_for("● pgwake listens");
         assert!(screen.is_alternate());
         let pid = screen.pid().to_string();
         assert!(std::process::Command::new("kill").args(["-s", signal, &pid]).status().unwrap().success());

@@ -44,10 +44,8 @@ fn told(app: &App) -> Vec<(String, u64)> {
     lines.map(|l| (l.text.clone(), l.at.as_secs())).collect()
 }
 
-const TOLD: [(&str, u64); 2] = [
-    ("jobs: the oldest ready job is no longer late", 20),
-    ("jobs: oldest ready job is late: 0 ready, the oldest for 75.0s · 0/s in, 0/s done", 2),
-];
+const TOLD: [(&str, u64); 2] =
+    [("jobs: healthy again, after 93.0s", 20), ("jobs: oldest ready job is late", 0)];
 
 fn is_told(app: &App) {
     let told = told(app);

@@ -111,6 +111,7 @@ fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
         after(move |t, s| {
             busy_queue(t, s);
             s.vitals.oldest_ready = Reading::exact(Some(oldest), s.taken_at);
+            s.counts.ready = Reading::exact(1_204 + (END - t) * (done - arrived) as u64, s.taken_at);
             s.flow.arrived = Reading::exact(arrived, s.taken_at);
             s.flow.done = Reading::exact(done, s.taken_at);
             s.activity.pace.get_or_insert_default().shrinks_by = (done > arrived).then_some(done - arrived);

@@ -141,7 +141,7 @@ fn the_events_say_in_the_words_of_the_verdict_that_a_type_failed_and_no_longer_d
         send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     let events = Vec::from_iter(app.world().log.newest().map(|line| line.text.as_str()));
-    for event in ["jobs: charge jobs fail: card declined", "jobs: charge jobs no longer fail"] {
+    for event in ["jobs: charge jobs fail: card declined", "jobs: healthy again, after 73.0s"] {
         assert!(events.contains(&event), "{events:#?}");
     }
 }

@@ -58,7 +58,12 @@ fn the_help_lists_exactly_the_keys_of_its_screen_in_full() {
                 };
                 all.iter().any(|row| is(&row))
             };
-            for b in here {
+            assert!(
+                all.iter().any(|row| row.contains("│ 1 2 3 4 5 6 7  the screens")),
+                "{}",
+                all.join("\n")
+            );
+            for b in here.into_iter().filter(|b| !matches!(b.action, Action::Show(_))) {
                 assert!(
                     lists(&b.keys_text(), b.help),
                     "{width}x{height}, screen {screen}: {} {}\n{}",

@@ -197,6 +197,7 @@ fn a_time_has_its_day_as_soon_as_midnight_has_passed() {
     assert_eq!(app.dated_clock(at("2026-03-09T23:59:00Z"), now), "Mar 9 23:59:00");
     assert_eq!(app.short_clock(at("2026-03-11T03:00:00Z"), now), "Mar 11 03:00");
     assert_eq!(app.short_clock(at("2025-03-10T03:00:00Z"), now), "2025-03-10 03:00");
+    send(&mut app, END as f64, Message::Note(Note { warn: true, text: "can't record".into() }));
     keys(&mut app, "7");
     let tomorrow = Now { wall: end().wall + chrono::TimeDelta::days(1), ..end() };
     let screen = screenshot::screen(&mut app, SMALL, tomorrow, &Theme::load("dark").unwrap());

@@ -11,6 +11,7 @@ mod diagnosis;
 #[path = "../support/effort.rs"]
 pub(crate) mod effort;
 mod estimated;
+mod events;
 mod evidence;
 mod figures;
 mod fixtures;
@@ -19,6 +20,7 @@ mod hard_cases;
 mod health;
 mod help;
 mod incidents;
+mod late;
 mod lessons;
 mod lists;
 mod mouse;

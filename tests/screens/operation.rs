@@ -188,7 +188,7 @@ fn an_operation_on_many_jobs_goes_on_behind_the_screen_and_can_be_stopped() {
     act(&mut app, ActionEvent::Progress(100));
     assert!(app.dialog().is_none());
     keys(&mut app, "3");
-    assert_shows(&app, (80, 24), &["├ 3 Leases", "release: 100 of 230 jobs", "Ctrl-X stop"]);
+    assert_shows(&app, (80, 24), &["╭ 3 Leases", "release: 100 of 230 jobs", "Ctrl-X stop"]);
     assert_eq!(keys(&mut app, "R"), [], "one action at a time");
     assert_eq!(press(&mut app, Key::Ctrl('x')), [Intent::Stop]);
     act(&mut app, ended(false, "200 jobs released, stopped before the other 30"));
@@ -399,7 +399,7 @@ fn a_job_that_was_opened_from_an_event_is_changed_in_its_own_queue() {
         what: "renew".into(),
         unanswered: false,
     };
-    send(&mut app, END as f64, Message::Worker(lost));
+    send(&mut app, END as f64 + 0.3, Message::Worker(lost));
     let look = Intent::Job { queue: "outbox".into(), id: "4700".into(), payload: false };
     assert_eq!(keys(&mut app, "7\n"), [look]);
     send(

@@ -324,19 +324,19 @@ fn retries_do_not_reset_the_time_the_listener_was_lost() {
 #[test]
 fn the_log_follows_the_newest_line_until_the_cursor_moves() {
     let mut app = busy();
-    let note = |text: &str| Message::Note(Note { warn: false, text: text.into() });
+    let note = |text: &str| Message::Note(Note { warn: true, text: text.into() });
     keys(&mut app, "7");
-    send(&mut app, END as f64, note("one"));
+    send(&mut app, END as f64 + 0.3, note("one"));
     assert_eq!(app.table(List::Events).selection.row(), 0);
     keys(&mut app, "j");
     let at = app.table(List::Events).selection.key().unwrap().clone();
-    send(&mut app, END as f64, note("two"));
+    send(&mut app, END as f64 + 0.3, note("two"));
     assert_eq!(
         (app.table(List::Events).selection.key(), app.table(List::Events).selection.row()),
         (Some(&at), 2)
     );
     keys(&mut app, "g");
-    send(&mut app, END as f64, note("three"));
+    send(&mut app, END as f64 + 0.3, note("three"));
     assert_eq!(app.table(List::Events).selection.row(), 0);
 }
 
@@ -580,19 +580,6 @@ fn an_hour_of_samples_stays_within_its_bound() {
     let history = app.past().history("jobs").unwrap();
     assert!(app.past().bytes() <= pgwake::tui::state::history::BOUND + 100_000);
     assert!(history.first().unwrap().0.as_secs() <= 4_000 - 3_600);
-}
-
-#[test]
-fn expired_leases_are_one_line_of_the_log() {
-    let mut app = calm();
-    let before = app.world().log.newest().len();
-    for (i, n) in [3, 12, 5].into_iter().enumerate() {
-        let mut s = flowing(END + i as u64, 3.0, 3.0, 1);
-        s.counts.expired = Reading::exact(n, s.taken_at);
-        send(&mut app, (END + i as u64) as f64, Message::Sample(Box::new(s)));
-    }
-    assert_eq!(app.world().log.newest().len(), before + 1);
-    assert_eq!(app.world().log.get(0).unwrap().text, "jobs: 3 expired leases");
 }
 
 #[test]

@@ -103,7 +103,7 @@ fn a_worker_that_leaves_is_an_event() {
     send(&mut app, END as f64 - 1.0, Message::Sample(Box::new(before)));
     send(&mut app, END as f64, Message::Sample(Box::new(after)));
     update(&mut app, Msg::Key(Key::Char('7')), end());
-    assert_shows(&app, (80, 24), &["worker web-1 left", "a worker disconnected (app on web-2)"]);
+    assert_shows(&app, (80, 24), &["worker web-1 left", "app on web-2 disconnected"]);
     assert!(app.world().log.newest().all(|line| line.tone != pgwake::tui::state::events::Tone::Warn));
 }
 

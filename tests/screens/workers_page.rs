@@ -32,8 +32,8 @@ fn a_section_without_rows_is_one_line_and_no_section_moves_when_jobs_end() {
         let mut app = connected(setup());
         show(&mut app, END - 2, Vec::new());
         keys(&mut app, key);
-        let [_, leases, sessions, _] = borders(&app)[..] else { panic!("{}", text(&app, SIZE)) };
-        assert_eq!(sessions, leases + 1);
+        let [leases, workers, _, _] = borders(&app)[..] else { panic!("{}", text(&app, SIZE)) };
+        assert_eq!(workers, leases + 1);
         show(&mut app, END - 1, (0..5).map(|id| lease(END - 1, id, "pod-1", 0, 60)).collect());
         let before = borders(&app);
         show(&mut app, END, Vec::new());
@@ -61,7 +61,7 @@ fn a_session_that_only_listens_has_a_row_only_with_the_focus() {
     sample.sessions = Reading::exact(listeners.collect(), sample.taken_at);
     send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     keys(&mut app, "3");
-    assert_shows(&app, SIZE, &["1 listens · none blocks"]);
+    assert_shows(&app, SIZE, &["1 listens · no session blocks another"]);
     assert!(!text(&app, SIZE).contains("pgwake/listen"));
     keys(&mut app, "5");
     assert_shows(&app, SIZE, &["pgwake/listen"]);
@@ -145,7 +145,7 @@ fn a_worker_that_was_dead_before_the_lock_stays_dead() {
     send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     keys(&mut app, "4");
     assert!(line_with(&app, SIZE, "✖ w1 ").contains("silent 3m"), "{}", text(&app, SIZE));
-    assert!(line_with(&app, SIZE, " w2 ").contains("waits for pid 22417"));
+    assert!(line_with(&app, SIZE, "waits for pid 22417").contains(" w2 "));
 }
 
 #[test]

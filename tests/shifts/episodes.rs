@@ -54,7 +54,8 @@ async fn stop_with_backlog(shift: &mut Shift, jobs: usize) -> Vec<String> {
         headline.title.contains("no job starts") || headline.title.contains("no worker")
     };
     let headline = shift.steady_fault("the workers are gone", is_about_workers).await;
-    if !["w drain", "start the workers", "restart the workers"].contains(&headline.keys.as_str()) {
+    assert!(!headline.keys.starts_with('['), "a place is no step: {}", headline.keys);
+    if headline.keys.contains('[') {
         look_where_the_key_leads(shift, &headline).await;
     }
     names
@@ -211,13 +212,13 @@ async fn deploy(shift: &mut Shift) {
 /// For a key such as `[4] workers`.
 async fn look_where_the_key_leads(shift: &mut Shift, headline: &Headline) {
     let (key, screen) =
-        headline.keys.strip_prefix('[').and_then(|keys| keys.split_once("] ")).expect(&headline.keys);
+        headline.keys.split_once('[').and_then(|(_, keys)| keys.split_once("] ")).expect(&headline.keys);
     shift.screen.press(key);
     // The lists of the shared page have their key in the title.
-    let title = if matches!(key, "3" | "4" | "5") {
-        format!("╭ {key} {screen}")
-    } else {
-        format!("╭ {screen}")
+    let title = match key {
+        "3" => format!("╭ {key} {screen}"),
+        "4" | "5" => format!("├ {key} {screen}"),
+        _ => format!("╭ {screen}"),
     };
     shift
         .until(&title, |frame, _| !frame.has("│ Reconnects") && frame.text.to_lowercase().contains(&title))

@@ -18,23 +18,24 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
         };
         // A table may name no workers.
         let has_left = |name: &&String| row_of(frame, name).is_none() || is_missing(name);
-        frame.has("╭ 4 Workers") && !running.iter().any(is_missing) && left.iter().all(has_left)
+        frame.has("├ 4 Workers") && !running.iter().any(is_missing) && left.iter().all(has_left)
     };
     let what = format!("{running:?} aren't missing, and {left:?} are");
     shift.until(&what, |frame, _| are_states_right(frame)).await;
 
     shift.screen.press("7");
     let are_events_right = |frame: &Frame| {
-        let has_event = |name: &str, did: &str| {
+        let has_event = |name: &str, by_session: &str, by_row: &str| {
             frame.text.lines().any(|line| {
-                line.contains(&format!("{name} on ")) && line.contains(did)
-                    || line.contains(&format!("worker {name} ")) && line.contains(did)
+                line.contains(&format!("{name} on ")) && line.contains(by_session)
+                    || [' ', ','].iter().any(|end| line.contains(&format!("worker {name}{end}")))
+                        && line.contains(by_row)
             })
         };
         frame.has("╭ Events")
-            && started.iter().all(|name| has_event(name, " started"))
+            && started.iter().all(|name| has_event(name, " connected", " started"))
             // Of some workers, only the listener can be seen.
-            && left.iter().all(|name| has_event(name, " left") || has_event(name, " ended"))
+            && left.iter().all(|name| has_event(name, " disconnected", " left") || has_event(name, " ended", " left"))
     };
     let what = format!("the events say that {started:?} started, and that {left:?} left");
     shift.until(&what, |frame, _| are_events_right(frame)).await;

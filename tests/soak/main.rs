@@ -175,7 +175,7 @@ async fn warm_up(scene: &Scene, dashboard: &Dashboard) -> i64 {
     let workers = "select count(*) from pgwake.workers";
     let all = i64::try_from(WORKERS).unwrap();
     scene.until(workers, WARM_WITHIN, |n| n == all).await.expect("every worker");
-    let listens = |text: &str| heads(text).0.contains("● listening");
+    let listens = |text: &str| heads(text).0.contains("● pgwake listens");
     dashboard.until(WARM_WITHIN, listens).await.expect("a dashboard that listens");
     let (mut sessions, mut since) = (0, Instant::now());
     let steady = scene.until(SESSIONS, WARM_WITHIN, |n| {
@@ -198,7 +198,7 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
         let (first, second) = heads(text);
         let is_calm = ["healthy", "oldest 0s"].iter().all(|words| second.contains(words));
         // Poison jobs never succeed, which is a finding for five minutes after the last of them.
-        first.contains("● listening")
+        first.contains("● pgwake listens")
             && (is_calm || second.contains("poison jobs fail"))
             && [" 0 ready  ", " 0 held  "].iter().all(|words| text.contains(words))
     };

@@ -108,7 +108,7 @@ impl Heads {
             Some(shown) => self.behind = self.behind.max(behind(shown, Utc::now().time())),
             None => self.blind += 1,
         }
-        let listener = ["● listening", "listener lost", "listener connecting", "polling only"]
+        let listener = ["● pgwake listens", "listener lost", "listener connecting", "polling only"]
             .into_iter()
             .find(|word| first.contains(word));
         for said in [listener.map(str::to_owned), Some(headline(second))].into_iter().flatten() {

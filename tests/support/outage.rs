@@ -75,7 +75,7 @@ pub fn head(text: &str) -> String {
 /// Whether the top of the screen shows a working listener, fresh figures and a healthy queue.
 pub fn is_well(text: &str) -> bool {
     let head = head(text);
-    head.contains("● listening") && !head.contains("s old") && head.contains("\n ✔ healthy")
+    head.contains("● pgwake listens") && !head.contains("s old") && head.contains("\n ✔ healthy")
 }
 
 impl Stage {

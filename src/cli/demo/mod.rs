@@ -101,11 +101,11 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     let mut setup = state::Setup::new(demo.conninfo().address());
     setup.label = Some("DEMO".to_owned());
     setup.faults = Fault::ALL.to_vec();
+    setup.psql_command = Some(demo.psql_hint());
     setup.worker = state::WorkerSetup::Available { handler: "simulate".to_owned() };
     setup.fallback_s = fallback.as_secs_f64();
     setup.utc_offset_s = utc_offset_s();
     let screen = settings::screen_options(&found, &args.appearance, start);
-    crate::sampler::log_note(events.as_ref(), &format!("to look inside, run: {}", demo.psql_hint()));
     let mut sampler = sampler::Setup::new(demo.conninfo().clone());
     // The first picture needs all rows of the past, on a busy machine too.
     sampler.sampling.be_patient();

@@ -3,11 +3,13 @@
 use std::collections::{HashMap, HashSet};
 
 use super::problem::Problem;
+use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Rows, Verdict};
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::facts::Facts;
+use crate::model::Lease;
 
 /// While jobs fail, a type shares the blame from this many failures in a minute, if they outnumber its successes.
 const FAILURES: u64 = 3;
@@ -18,14 +20,17 @@ const FAILURES: u64 = 3;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Blamed {
     pub workers: HashMap<String, Level>,
-    /// Running jobs, by id.
+    /// The running jobs that a problem calls stuck, by id.
     pub jobs: HashSet<String>,
+    /// The running jobs that lists and graphs mark, and their holders. They may be healthy, so no key goes by them.
+    pub leases: HashSet<String>,
+    pub holders: HashSet<String>,
     pub types: HashMap<String, Level>,
     pub late_types: HashSet<String>,
     pub failing_types: HashSet<String>,
     /// `None` unless jobs fail.
     pub failing: Option<Level>,
-    /// `None` unless a problem has stuck jobs.
+    /// `None` unless a problem blames running jobs.
     pub stuck: Option<Level>,
     /// These are `None` while their figure is fine.
     pub oldest: Option<Level>,
@@ -64,6 +69,7 @@ impl Blamed {
                 rows.iter().flat_map(|row| &row.consequences).any(|it| it.finding == *finding);
             blamed.add(facts, finding, judged, is_consequence);
         }
+        blamed.settle_leases(facts, rows);
         let records = facts.records();
         let late = records.table.waits.iter().filter(|wait| wait.is_late());
         blamed.late_types.extend(late.filter_map(|wait| wait.job_type.clone()));
@@ -84,6 +90,42 @@ impl Blamed {
         blamed
     }
 
+    /// Which leases count as stuck depends on what pgwake has seen before. Their cause doesn't, so it chooses where it can.
+    fn settle_leases(&mut self, facts: Facts<'_>, rows: &[Problem]) {
+        let served = facts.sample.ways.workers_serve;
+        let mut by_cause = HashSet::new();
+        for cause in facts.causes().iter() {
+            let (level, job_type) = match &cause.blame {
+                Blame::InSlots(found) => {
+                    (self.types.get(&found.runs.job_type).copied(), Some(&found.runs.job_type))
+                }
+                Blame::OnlyStarts => {
+                    let tells_it = |row: &&Problem| {
+                        row.summary.waiting.as_ref().is_some_and(|it| it.named_queue == cause.served_as)
+                    };
+                    (rows.iter().filter(tells_it).map(Problem::level).max(), None)
+                }
+                _ => continue,
+            };
+            let is_blamed = |lease: &&Lease| match (job_type, cause.record.named_queue.as_deref()) {
+                (Some(name), _) => lease.job_type == *name,
+                (None, queue) => queue.is_none() || lease.served_as(served) == queue,
+            };
+            for lease in facts.leases().iter().filter(is_blamed).filter(|_| level > Some(Level::Ok)) {
+                self.stuck = self.stuck.max(level);
+                by_cause.insert(lease.id.clone());
+            }
+        }
+        if !by_cause.is_empty() {
+            self.leases = by_cause;
+        } else if self.leases.is_empty() {
+            // Beside those of an alarm, the jobs of a mere suspicion would get its colour.
+            self.leases.clone_from(&self.jobs);
+        }
+        let marked = facts.leases().iter().filter(|lease| self.leases.contains(&lease.id));
+        self.holders = marked.map(|lease| lease.holder.clone()).collect();
+    }
+
     fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged, is_consequence: bool) {
         let level = finding.level_for(judged);
         if let Rows::By(rows) | Rows::Amended(rows) = finding.rows
@@ -96,6 +138,9 @@ impl Blamed {
             {
                 for holder in stuck.holders {
                     raise(&mut self.workers, holder, level);
+                }
+                if level > Level::Ok {
+                    self.leases.extend(stuck.ids.clone());
                 }
                 self.jobs.extend(stuck.ids);
             }

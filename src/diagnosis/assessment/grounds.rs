@@ -6,7 +6,7 @@ use super::alerts::{Phase, QueueAlerts};
 use super::known_onsets::tells_of_incident;
 use super::onset::{self, Watched};
 use super::verdicts::Verdicts;
-use crate::diagnosis::cause::answer::Cause;
+use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Verdict};
 use crate::diagnosis::rule::kind::Story;
@@ -40,8 +40,9 @@ impl Grounds<'_> {
         if !tells_of_incident(finding, self.verdicts.of(finding)) {
             return own;
         }
-        let known = self.alerts.onsets.of_incident.filter(|known| known.at < own.at);
-        let mut start = known.unwrap_or(own);
+        let earlier = self.alerts.onsets.of_incident.into_iter().chain(self.start_of_hang());
+        let mut start =
+            earlier.filter(|known| known.at < own.at).min_by_key(|known| known.at).unwrap_or(own);
         // The alerts are the table's, and may have begun with the incident of another named queue.
         if let Some(waiting) = &self.verdicts.of(finding).waiting
             && self.alerts.has_other_queue_paged(waiting.named_queue.as_deref())
@@ -52,6 +53,18 @@ impl Grounds<'_> {
         }
         // The first samples don't show yet that work goes on, and that the start is only a bound.
         Since { or_earlier: start.or_earlier || found.or_earlier, ..start }
+    }
+
+    /// Slots fill one by one, so a hang begins before any job waits.
+    fn start_of_hang(&self) -> Option<Since> {
+        let causes = self.facts.causes();
+        let Blame::InSlots(found) = &causes.first()?.blame else { return None };
+        let leases = self.facts.leases().iter().filter(|lease| lease.job_type == found.runs.job_type);
+        leases
+            .filter(|lease| !self.facts.is_forgotten(lease))
+            .filter_map(|lease| lease.since)
+            .min()
+            .map(Since::at)
     }
 
     /// The alerts, with the starts of the problems that hold now.
@@ -69,6 +82,12 @@ impl Grounds<'_> {
                 {
                     of_others.push(since);
                 }
+            } else if self.alerts.phase_of(finding).is_firing()
+                && tells_of_incident(finding, judged)
+                && judged.verdict != Verdict::Good
+            {
+                // Neither a failed read nor one job that moves ends the incident.
+                of_incident.extend(self.alerts.onsets.of_incident);
             }
         }
         // Jobs that got stuck just before the others began to wait are the start of the same incident.

@@ -271,16 +271,18 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
         (unknown(detail), three_facts(facts))
     } else if health.awaits_a_start {
         (answer("waiting", Reason::TooYoung, "waiting", detail), facts.waiting())
-    } else if let Some(end) = end.filter(|_| facts.waits().longest_s > facts.shortest_patience(None)) {
-        let found = match empty_in_s(facts) <= Some(WORKED_OFF_WITHIN_S) {
-            true => answer("catching-up", Reason::NothingFound, "catching up", detail),
+    } else if let Some(seconds) =
+        empty_in_s(facts).filter(|_| has_backlog && facts.waits().longest_s > facts.shortest_patience(None))
+    {
+        let found = match seconds <= WORKED_OFF_WITHIN_S {
+            true if end.is_some() => answer("catching-up", Reason::NothingFound, "catching up", detail),
             // Its last jobs will be late.
-            false if empty_in_s(facts) > Some(facts.longest_wait_limit()) => {
+            false if seconds > facts.longest_wait_limit() => {
                 answer("waiting", Reason::TooYoung, "waiting", detail)
             }
-            false => answer("healthy", Reason::NothingFound, "healthy", detail),
+            _ => answer("healthy", Reason::NothingFound, "healthy", detail),
         };
-        (found, format!("{} · {end}", three_facts(facts)))
+        (found, Vec::from_iter([three_facts(facts)].into_iter().chain(end)).join(" · "))
     } else {
         (answer("healthy", Reason::NothingFound, "healthy", detail), three_facts(facts))
     };

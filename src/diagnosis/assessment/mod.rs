@@ -25,6 +25,7 @@ pub(super) mod ranking;
 #[cfg(test)]
 mod reason_tests;
 mod seen_well;
+mod steps;
 pub(super) mod untroubled;
 pub(super) mod verdicts;
 
@@ -72,19 +73,17 @@ pub(crate) struct Assessment {
 }
 
 impl Assessment {
-    /// By the job's own limit, or else by the problem that names it.
+    /// By the problem that blames the job, so that it doesn't matter when pgwake started. Otherwise by the job's own limit.
     pub(crate) fn stuck_since(&self, id: &String) -> Option<DateTime<Utc>> {
-        if let Some(since) = self.stuck_leases.since.get(id) {
-            return Some(*since);
+        let by_limit = self.stuck_leases.since.get(id).copied();
+        if !self.blamed.leases.contains(id) {
+            return by_limit;
         }
-        if !self.blamed.jobs.contains(id) {
-            return None;
-        }
-        let names_it = |row: &&Problem| {
-            row.stage == Stage::Open
-                && row.summary.stuck.as_ref().is_some_and(|stuck| stuck.ids.contains(id))
+        let blames_it = |row: &&Problem| {
+            let names_it = row.summary.stuck.as_ref().is_some_and(|stuck| stuck.ids.contains(id));
+            row.stage == Stage::Open && (names_it || row.summary.waiting.is_some() && by_limit.is_none())
         };
-        Some(self.problems.iter().find(names_it)?.since?.at)
+        self.problems.iter().find(blames_it).and_then(|row| Some(row.since?.at)).or(by_limit)
     }
 
     pub(in crate::diagnosis) fn new(grounds: Grounds<'_>, log: &ProblemLog) -> Self {

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::grounds::Grounds;
-use super::headline;
+use super::{headline, steps};
 use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::findings::is_symptom;
 use crate::diagnosis::rule::culprit::Culprit;
@@ -14,9 +14,9 @@ use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{NextStep, Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::ignored::without_ignored;
-use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::diagnosis::views::shown_facts::first_facts;
 use crate::diagnosis::words;
+use crate::model::JobAction;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
@@ -55,6 +55,8 @@ pub(crate) struct Problem {
     pub(in crate::diagnosis) is_elsewhere: bool,
     /// Whether its evidence is weaker than its finding's title.
     is_guess: bool,
+    /// Whether it has held for as long as its alert asks.
+    pub has_lasted: bool,
     /// Says when it will warn, while it's pending.
     pub warning: Option<String>,
     pub summary: Summary,
@@ -76,6 +78,7 @@ impl Problem {
             is_cause: false,
             is_elsewhere: false,
             is_guess: false,
+            has_lasted: false,
             warning: None,
             summary,
             since,
@@ -130,18 +133,45 @@ impl Problem {
             .any(|cause| is_cause(cause.finding) || cause.is_cause && is_symptom(other.finding))
     }
 
-    /// What to do if no key is safe. A problem that's still pending only says how to release its jobs.
+    /// What to do if no key is safe. A problem that's still pending asks for no restart.
     pub(crate) fn next_step(&self) -> Option<NextStep> {
-        let is_open = self.stage == Stage::Open;
-        match &self.summary.step {
-            Some(NextStep::Do(_)) if !is_open => None,
-            Some(_) if is_open || self.stage == Stage::Pending => self.summary.step.clone(),
-            // With leases, its sentence says so.
-            None if is_open && self.finding.kind == Kind::NoWorker && self.summary.stuck.is_none() => {
-                Some(NextStep::Do(START_WORKERS.to_owned()))
+        match (&self.summary.step, self.stage) {
+            (Some(step), Stage::Open) | (Some(step @ NextStep::ReleaseIfGone { .. }), Stage::Pending) => {
+                Some(step.clone())
+            }
+            (_, Stage::Open | Stage::Pending | Stage::Unchecked) => {
+                Some(NextStep::Do(self.finding.step.to_owned()))
             }
             _ => None,
         }
+    }
+
+    /// The next step for a person who has no key to press.
+    pub(crate) fn describe_step(&self, facts: Facts<'_>) -> Option<String> {
+        let (summary, refused) = (&self.summary, &facts.sample.ways.refused);
+        let step = self.next_step()?;
+        let may_release = !refused.contains(&JobAction::Release);
+        for remedy in
+            summary.remedies.iter().filter(|it| summary.is_safe(**it) && self.finding.remedies.contains(it))
+        {
+            match remedy {
+                Remedy::EndSession => {
+                    return Some(format!("end the session with pid {}", summary.idle_session?));
+                }
+                Remedy::Release if may_release => return Some("release the stuck jobs".to_owned()),
+                Remedy::Retry if !refused.contains(&JobAction::Retry) => {
+                    return Some("retry the failed jobs".to_owned());
+                }
+                _ => {}
+            }
+        }
+        Some(match step {
+            NextStep::Do(words) => words,
+            NextStep::ReleaseIfGone { has_one_worker } if may_release => {
+                format!("{}release the jobs", NextStep::if_gone(has_one_worker))
+            }
+            NextStep::ReleaseIfGone { .. } => self.finding.step.to_owned(),
+        })
     }
 
     /// Whether it only says that due jobs don't start.
@@ -197,6 +227,9 @@ pub(super) fn current(grounds: Grounds<'_>, ranked: &[(&'static Finding, Judged)
             });
         }
     }
+    for row in rows.iter_mut().filter(|row| row.summary.step.is_none()) {
+        row.summary.step = steps::by_cause(grounds, row.finding.kind, &row.summary).map(NextStep::Do);
+    }
     rows
 }
 
@@ -227,7 +260,8 @@ fn add_other_queues(facts: Facts<'_>, harm: &'static Finding, judged: &Judged, r
         // Its warning would say the same.
         rows.retain(|row| !(row.is_elsewhere && is_about_it(row)));
         let place = rows.iter().take_while(|row| row.level() == Level::Critical).count();
-        rows.insert(place, Problem::new(harm, Stage::Open, Spell { summary, since, until: None }));
+        let row = Problem::new(harm, Stage::Open, Spell { summary, since, until: None });
+        rows.insert(place, Problem { has_lasted: true, ..row });
     }
 }
 
@@ -295,6 +329,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
             is_cause: judged.is_cause,
             is_elsewhere: judged.is_elsewhere,
             is_guess: judged.title.is_some(),
+            has_lasted: grounds.alerts.has_lasted(finding, facts),
             warning: warning.clone(),
             ..Problem::new(finding, stage, Spell { summary, since, until: None })
         });

@@ -41,8 +41,7 @@ impl ProblemLog {
         }
         for row in open {
             // A brief lock or the like isn't worth a place in the report.
-            if alerts.has_lasted(row.finding, facts) || row.summary.jobs > 0 || row.summary.error.is_some()
-            {
+            if row.has_lasted || row.summary.jobs > 0 || row.summary.error.is_some() {
                 self.keep(row, now);
             }
         }

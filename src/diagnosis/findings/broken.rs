@@ -10,7 +10,7 @@ use crate::model::constants::{BROKEN_SHARE, SHARE_MARGIN};
 finding! {
     name: "broken",
     title: "nearly all jobs keep failing",
-    when_over: "{subject} jobs no longer fail nearly every time",
+    step: "fix the cause of the error",
     gauge: Gauge::None,
     policy: Policy::Harm(Harm::Broken),
     kind: Kind::Failures,

@@ -6,7 +6,7 @@ use crate::text::{age, counted, millis};
 finding! {
     name: "claim-slow",
     title: "claims are slow",
-    when_over: "claims are no longer slow",
+    step: "look for locks or a missing index",
     gauge: Gauge::Compares(figures::CLAIM_P99),
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -7,7 +7,7 @@ use crate::text::{age, percent};
 finding! {
     name: "claims-empty",
     title: "claims return no jobs",
-    when_over: "claims no longer come back empty",
+    step: "check what the workers filter by",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -7,7 +7,7 @@ use crate::text::percent;
 finding! {
     name: "claims-fail",
     title: "claims fail",
-    when_over: "claims no longer fail",
+    step: "fix the error of the claims",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

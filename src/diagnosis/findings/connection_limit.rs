@@ -8,7 +8,7 @@ use crate::model::constants::WAITS_S;
 finding! {
     name: "connection-limit",
     title: "connection limit is reached",
-    when_over: "the connection limit is no longer reached",
+    step: "end sessions, or raise the limit",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

@@ -7,7 +7,7 @@ use crate::model::LimitOf;
 finding! {
     name: "connections-full",
     title: "no connection is left",
-    when_over: "connections are free again",
+    step: "end idle sessions",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

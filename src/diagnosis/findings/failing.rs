@@ -21,7 +21,7 @@ const OVER_AFTER_S: f64 = 60.0;
 finding! {
     name: "failing",
     title: "jobs fail",
-    when_over: "{subject} jobs no longer fail",
+    step: "fix the cause of the error",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Failures,

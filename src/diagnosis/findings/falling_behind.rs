@@ -6,7 +6,7 @@ use crate::text::rate;
 finding! {
     name: "falling-behind",
     title: "falling behind",
-    when_over: "no longer falling behind",
+    step: "find out what slows the workers",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Backlog,

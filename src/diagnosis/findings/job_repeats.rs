@@ -11,7 +11,7 @@ use crate::text::{count, counted};
 finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
-    when_over: "no job keeps coming back any more",
+    step: "read its worker's log",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::answer::{Blame, Cause};
-use crate::diagnosis::leases::next_step::about_idle_holder;
+use crate::diagnosis::leases::next_step::{about_idle_holder, worker_of};
 use crate::diagnosis::leases::rescue::Takeover;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
@@ -18,7 +18,7 @@ use crate::text::age;
 finding! {
     name: "job-runs-long",
     title: "a job is stuck",
-    when_over: "no job is stuck any more",
+    step: "check what its worker does",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::LongRun,
@@ -83,7 +83,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         judged.title = Some("a job is probably stuck");
     }
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
-    let mut evidence = describe(facts, lease, run);
+    let mut evidence = describe(facts, lease, run, &stuck);
     if let Some(takeover) = Takeover::of(facts, &stuck) {
         judged.case.ripe_in_s.take_if(|ripe_in_s| takeover.in_s < *ripe_in_s as f64);
         evidence.insert(usize::from(!takeover.is_soon()), takeover.describe());
@@ -121,9 +121,9 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     let mut evidence =
         Vec::from_iter(Takeover::of(facts, &leases).filter(|it| it.is_soon()).map(Takeover::describe));
     if let Some(why) = facts.about_doubt(&lease.holder, status) {
-        evidence.extend([about_worker_in_doubt(facts, lease, status), why]);
+        evidence.extend([about_worker_in_doubt(facts, lease, status, &leases), why]);
     } else if status.evidence != WorkerEvidence::Heartbeat {
-        evidence.extend(about_idle_holder(facts, lease));
+        evidence.extend(about_idle_holder(facts, lease, &leases));
     }
     let bound = if lease.is_start_known() { "" } else { "at least " };
     let time = age(lease.known_run_s(facts.sample.taken_at)?);
@@ -134,10 +134,10 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
 }
 
 /// A session that may have been another worker's says less than its own missing claims.
-fn about_worker_in_doubt(facts: Facts<'_>, lease: &Lease, status: WorkerStatus) -> String {
-    let idle =
-        about_idle_holder(facts, lease).filter(|_| status.evidence == WorkerEvidence::SomeSessionEnded);
-    idle.unwrap_or_else(|| format!("its worker {}", how_likely_gone(status)))
+fn about_worker_in_doubt(facts: Facts<'_>, lease: &Lease, status: WorkerStatus, all: &[&Lease]) -> String {
+    let idle = about_idle_holder(facts, lease, all)
+        .filter(|_| status.evidence == WorkerEvidence::SomeSessionEnded);
+    idle.unwrap_or_else(|| format!("{} {}", worker_of(all), how_likely_gone(status)))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
@@ -147,7 +147,14 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 }
 
 /// Why this job counts as stuck, with the cause first: `its worker is probably gone`, `held for 4m00s, usually up to 0.2s`.
-pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &LongRun) -> Vec<String> {
+/// `all` are the jobs that the sentence is about.
+pub(in crate::diagnosis) fn describe(
+    facts: Facts<'_>,
+    lease: &Lease,
+    run: &LongRun,
+    all: &[&Lease],
+) -> Vec<String> {
+    let worker = worker_of(all);
     let (time, limit) = (age(run.seconds), age(run.limit.seconds));
     let mut held = match run.dated_by {
         DatedBy::Start => format!("held for {time}"),
@@ -161,7 +168,7 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &Long
         Basis::Heartbeat => return vec![format!("no heartbeat for {time}, limit {limit}")],
         Basis::ReplacedHolder => {
             let why = facts.about_doubt(&lease.holder, facts.roster().of_lease(lease));
-            return ["its worker is probably gone".to_owned(), held].into_iter().chain(why).collect();
+            return [format!("{worker} is probably gone"), held].into_iter().chain(why).collect();
         }
         Basis::Configured => format!("limit {limit}"),
         Basis::Timeout => format!("its own timeout is {limit}"),
@@ -169,23 +176,23 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &Long
         Basis::OtherJobs => format!("limit {limit} without a usual time, and other jobs have ended"),
         Basis::NoPast => format!("limit {limit} without a usual time"),
     };
-    let mut all = vec![format!("{held}, {compared}")];
+    let mut evidence = vec![format!("{held}, {compared}")];
     if !run.lacks_heartbeat {
         let status = facts.roster().of_lease(lease);
         match facts.about_doubt(&lease.holder, status) {
             Some(why) => {
-                all.insert(0, about_worker_in_doubt(facts, lease, status));
-                all.push(why);
+                evidence.insert(0, about_worker_in_doubt(facts, lease, status, all));
+                evidence.push(why);
             }
-            None if run.is_worker_alive => all.push("its worker counts as alive".to_owned()),
-            None => match about_idle_holder(facts, lease) {
-                Some(idle) => all.insert(0, idle),
-                None => all.push("nothing shows whether its worker lives".to_owned()),
+            None if run.is_worker_alive => evidence.push(format!("{worker} counts as alive")),
+            None => match about_idle_holder(facts, lease, all) {
+                Some(idle) => evidence.insert(0, idle),
+                None => evidence.push(format!("nothing shows whether {worker} lives")),
             },
         }
     }
     if run.dated_by == DatedBy::OtherTimes {
-        all.push("no start is recorded; its other times are a hint".to_owned());
+        evidence.push("no start is recorded; its other times are a hint".to_owned());
     }
-    all
+    evidence
 }

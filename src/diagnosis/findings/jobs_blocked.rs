@@ -12,7 +12,7 @@ use crate::text::age;
 finding! {
     name: "jobs-blocked",
     title: "jobs are blocked",
-    when_over: "jobs are no longer blocked",
+    step: "check the job that they wait for",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -12,7 +12,7 @@ use crate::text::{ago, counted};
 finding! {
     name: "leases-expired",
     title: "leases stay expired",
-    when_over: "no lease is expired",
+    step: "check that the workers run",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -15,7 +15,7 @@ use crate::text::{age, counted};
 finding! {
     name: "leftovers",
     title: "jobs were left behind",
-    when_over: "no jobs are left behind any more",
+    step: "find out why workers skip them",
     gauge: Gauge::Explains(figures::OLDEST),
     policy: Policy::Warning,
     kind: Kind::Leftovers,

@@ -7,7 +7,7 @@ use crate::text::count;
 finding! {
     name: "listener-not-reading",
     title: "listener doesn't read",
-    when_over: "no listener leaves its wake-ups unread any more",
+    step: "restart that listener",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -8,7 +8,7 @@ use crate::text::age;
 finding! {
     name: "listener-transaction",
     title: "listener in a transaction",
-    when_over: "no listener is in a transaction any more",
+    step: "end that transaction",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -9,7 +9,7 @@ use crate::model::{JobMatch, JobState, Quality};
 finding! {
     name: "never-claimed",
     title: "no worker can claim a job",
-    when_over: "no job is out of reach for the workers any more",
+    step: "repair those jobs, or give them up",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Unclaimable,

@@ -12,7 +12,7 @@ use crate::text::{age, counted};
 finding! {
     name: "no-success",
     title: "an expected job is missing",
-    when_over: "no expected job is missing any more",
+    step: "check its scheduler and worker",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::MissingJob,

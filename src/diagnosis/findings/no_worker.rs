@@ -14,7 +14,7 @@ use crate::text::{count, counted};
 finding! {
     name: "no-worker",
     title: "no worker alive",
-    when_over: "jobs no longer wait without a worker",
+    step: "start the workers",
     gauge: Gauge::None,
     policy: Policy::Cause,
     kind: Kind::NoWorker,

@@ -14,7 +14,7 @@ use crate::text::{age, counted};
 finding! {
     name: "nothing-finishes",
     title: "running, but nothing finishes",
-    when_over: "jobs no longer run without finishing",
+    step: "read the workers' log",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::LongRun,

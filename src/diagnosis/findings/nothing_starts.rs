@@ -14,7 +14,7 @@ use crate::text::age;
 finding! {
     name: "nothing-starts",
     title: "no job starts",
-    when_over: "jobs no longer wait without starting",
+    step: "read the workers' log",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Standstill,

@@ -7,7 +7,7 @@ use crate::text::{age, count};
 finding! {
     name: "notify-lock",
     title: "producers wait to commit",
-    when_over: "producers no longer wait to commit",
+    step: "check the session that commits",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

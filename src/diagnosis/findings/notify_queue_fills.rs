@@ -7,7 +7,7 @@ use crate::text::{age, percent};
 finding! {
     name: "notify-queue-fills",
     title: "notification queue fills",
-    when_over: "the notification queue no longer fills",
+    step: "end the listener that holds it",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

@@ -7,7 +7,7 @@ use crate::text::percent;
 finding! {
     name: "notify-queue-grows",
     title: "notification queue grows",
-    when_over: "the notification queue no longer grows",
+    step: "find the listener that holds it",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
     policy: Policy::Warning,
     kind: Kind::Specific,

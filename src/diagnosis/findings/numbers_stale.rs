@@ -6,7 +6,7 @@ use crate::text::{age, ago};
 finding! {
     name: "numbers-stale",
     title: "numbers are stale",
-    when_over: "numbers are fresh again",
+    step: "check the network and the server",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

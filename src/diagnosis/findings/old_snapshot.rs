@@ -7,7 +7,7 @@ use crate::text::{age, millis};
 finding! {
     name: "old-snapshot",
     title: "dead rows slow claims down",
-    when_over: "dead rows no longer slow claims down",
+    step: "end what holds back VACUUM",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

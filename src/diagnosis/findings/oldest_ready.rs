@@ -8,7 +8,7 @@ use crate::text::age;
 finding! {
     name: "oldest-ready",
     title: "oldest ready job is late",
-    when_over: "the oldest ready job is no longer late",
+    step: "find out what slows the workers",
     gauge: Gauge::Compares(figures::OLDEST),
     policy: Policy::Warning,
     kind: Kind::Backlog,

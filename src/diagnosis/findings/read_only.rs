@@ -5,7 +5,7 @@ use super::{Facts, Judged, finding};
 finding! {
     name: "read-only",
     title: "the server accepts no writes",
-    when_over: "the server accepts writes again",
+    step: "check for a fail-over",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

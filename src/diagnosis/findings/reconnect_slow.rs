@@ -7,7 +7,7 @@ use crate::text::age;
 finding! {
     name: "reconnect-slow",
     title: "reconnecting is slow",
-    when_over: "reconnecting is no longer slow",
+    step: "check the network and the pooler",
     gauge: Gauge::Compares(figures::RECOVERY),
     policy: Policy::Warning,
     kind: Kind::Specific,

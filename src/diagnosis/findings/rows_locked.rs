@@ -11,7 +11,7 @@ use crate::text::{ago, counted};
 finding! {
     name: "rows-locked",
     title: "ready rows are locked",
-    when_over: "ready rows are no longer locked",
+    step: "check the session that locks them",
     gauge: Gauge::None,
     policy: Policy::Cause,
     kind: Kind::Specific,

@@ -10,7 +10,7 @@ use crate::text::{age, counted};
 finding! {
     name: "scheduled-overdue",
     title: "scheduled jobs are overdue",
-    when_over: "scheduled jobs are no longer overdue",
+    step: "check that the scheduler runs",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -14,7 +14,7 @@ use crate::text::{age, count};
 finding! {
     name: "stopped",
     title: "work has stopped",
-    when_over: "work no longer stands still",
+    step: "read the workers' log",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::Stopped),
     kind: Kind::Standstill,

@@ -10,7 +10,7 @@ use crate::text::age;
 finding! {
     name: "table-locked",
     title: "table locked",
-    when_over: "the table is no longer locked",
+    step: "let the blocker finish, or end it",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

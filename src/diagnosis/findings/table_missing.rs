@@ -6,7 +6,7 @@ use crate::model::Trouble;
 finding! {
     name: "table-missing",
     title: "table missing",
-    when_over: "the table is back",
+    step: "check the last migration",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
     kind: Kind::Specific,

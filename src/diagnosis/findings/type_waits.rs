@@ -14,7 +14,7 @@ use crate::text::age;
 finding! {
     name: "type-waits",
     title: "one type of job waits",
-    when_over: "no type of job is left waiting any more",
+    step: "check which workers serve them",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::UnservedType,

@@ -5,7 +5,7 @@ use super::{Facts, Judged, finding};
 finding! {
     name: "unknown-state",
     title: "rows in an unknown state",
-    when_over: "no rows are in an unknown state any more",
+    step: "say what that state means",
     gauge: Gauge::None,
     policy: Policy::Doubt,
     kind: Kind::Specific,

@@ -12,7 +12,7 @@ use crate::text::age;
 finding! {
     name: "very-late",
     title: "jobs are very late",
-    when_over: "jobs are no longer very late",
+    step: "find out what slows the workers",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::VeryLate),
     kind: Kind::Backlog,

@@ -12,7 +12,7 @@ use crate::text::{age, percent};
 finding! {
     name: "wake-ups-missing",
     title: "wake-ups don't arrive",
-    when_over: "jobs no longer wait for missing wake-ups",
+    step: "check the NOTIFY and the listeners",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -15,7 +15,7 @@ use crate::text::counted;
 finding! {
     name: "worker-gone",
     title: "a dead worker holds jobs",
-    when_over: "no dead or silent worker holds jobs any more",
+    step: "restart that worker",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

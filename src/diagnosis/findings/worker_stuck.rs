@@ -8,7 +8,7 @@ use crate::model::{BudgetState, WorkerRow};
 finding! {
     name: "worker-stuck",
     title: "a worker claims nothing",
-    when_over: "no worker is hung any more",
+    step: "restart that worker",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -6,7 +6,7 @@ use crate::model::BudgetState;
 finding! {
     name: "workers-throttled",
     title: "throttled by budget",
-    when_over: "no longer throttled by budget",
+    step: "wait, or raise the job budget",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -33,14 +33,27 @@ pub(super) fn for_stuck(facts: Facts<'_>, leases: &[&Lease]) -> NextStep {
     match (may_be_gone || !do_all_claim && !does_all_work_stand, has_one_worker) {
         (true, _) => NextStep::ReleaseIfGone { has_one_worker },
         (false, true) if Holder::is_name(&leases[0].holder) => {
-            NextStep::Do("restart its worker".to_owned())
+            NextStep::Do(format!("restart {}", worker_of(leases)))
         }
         (false, _) => NextStep::restart_workers(),
     }
 }
 
+/// One of the holders of these jobs.
+pub(in crate::diagnosis) fn worker_of(leases: &[&Lease]) -> &'static str {
+    match leases {
+        [] | [_] => "its worker",
+        [first, others @ ..] if others.iter().all(|lease| lease.holder == first.holder) => "their worker",
+        _ => "one of their workers",
+    }
+}
+
 /// `w1 has claimed nothing for 8m, while another works`. A living worker with one slot looks the same.
-pub(in crate::diagnosis) fn about_idle_holder(facts: Facts<'_>, lease: &Lease) -> Option<String> {
+pub(in crate::diagnosis) fn about_idle_holder(
+    facts: Facts<'_>,
+    lease: &Lease,
+    all: &[&Lease],
+) -> Option<String> {
     let roster = facts.roster();
     let holder = roster.find(&lease.holder).filter(|_| Holder::is_name(&lease.holder))?;
     let idle_s = facts.ago_s(holder.last_claim?);
@@ -51,7 +64,7 @@ pub(in crate::diagnosis) fn about_idle_holder(facts: Facts<'_>, lease: &Lease) -
         true => format!("for {}", age(idle_s)),
         false => "since pgwake started".to_owned(),
     };
-    let name = if width(&lease.holder) <= SHORT_NAME { &lease.holder } else { "its worker" };
+    let name = if width(&lease.holder) <= SHORT_NAME { &lease.holder } else { worker_of(all) };
     Some(format!("{name} has claimed nothing {time}, while another works"))
 }
 

@@ -86,14 +86,15 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
             row.title = format!("{jobs} are{probably} stuck");
         }
     }
+    let whose = if leases.len() == 1 { "its" } else { "their" };
     let compared = match longest.limit.basis {
-        Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
-        Basis::ReplacedHolder => "its worker is probably gone".to_owned(),
+        Basis::OwnPast { usual_s } => format!("such jobs usually take {}", age(usual_s.max(0.1))),
+        Basis::ReplacedHolder => format!("{whose} worker is probably gone"),
         Basis::Heartbeat => format!("no heartbeat for {}", age(longest.seconds)),
-        _ => format!("limit {}", age(longest.limit.seconds)),
+        _ => format!("the limit is {}", age(longest.limit.seconds)),
     };
-    let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
-    row.damage = format!("{held}; {compared}");
+    let by = describe_holders(&stuck).map(|names| format!(" by {names}")).unwrap_or_default();
+    row.damage = format!("{} held{by} for {}; {compared}", counted(row.jobs, "job"), age(longest.seconds));
     vec![Summary { stuck: Some(stuck), ..with_step(facts, &leases, row) }]
 }
 

@@ -7,7 +7,7 @@ use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::forecast::{describe_end, direction, is_backlog_shrinking};
 use crate::diagnosis::state::jobs::type_flow::outflow;
 use crate::model::constants::{
-    GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG, WORKED_OFF_WITHIN_S,
+    GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, RATE_NOISE, SMALLEST_BACKLOG, WORKED_OFF_WITHIN_S,
 };
 use crate::model::{Attempts, InAndOut, Quality};
 
@@ -42,6 +42,8 @@ pub(super) fn of_queue(facts: Facts<'_>, record: &WorkRecord, queue: &Waiting<'_
         Quality::Exact => Quality::of_list(queue.left_out.is_none() && jobs > 0),
         _ => Quality::Estimate,
     };
+    let has_declined = rates.is_some_and(|it| it.done > it.arrived * (1.0 + RATE_NOISE))
+        || facts.trend.has_declined && jobs * 2 > table.jobs;
     Pile {
         jobs,
         quality,
@@ -50,7 +52,7 @@ pub(super) fn of_queue(facts: Facts<'_>, record: &WorkRecord, queue: &Waiting<'_
         added: table.added,
         grows: Some(is_overloaded && record.worked_off_in_s.is_none()),
         is_worked_off: record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S),
-        direction: record.worked_off_in_s.map(describe_end),
+        direction: record.worked_off_in_s.filter(|_| has_declined).map(describe_end),
     }
 }
 

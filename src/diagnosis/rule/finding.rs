@@ -24,8 +24,8 @@ pub struct Finding {
     pub name: &'static str,
     /// Short title, shown in the headline.
     pub title: &'static str,
-    /// The event for the end of its alert. `{subject}` stands for the type that it was about, if any.
-    pub(in crate::diagnosis) when_over: &'static str,
+    /// What a person can do, or look for, unless the row knows better. It shares 80 columns with the title and the start.
+    pub(crate) step: &'static str,
     /// The level of its alert.
     pub level: Level,
     pub(in crate::diagnosis) policy: Policy,
@@ -56,7 +56,7 @@ macro_rules! finding {
     (
         name: $name:literal,
         title: $title:literal,
-        when_over: $when_over:literal,
+        step: $step:literal,
         gauge: $gauge:expr,
         policy: $policy:expr,
         $($field:ident: $value:expr,)*
@@ -67,7 +67,7 @@ macro_rules! finding {
             Finding {
                 name: $name,
                 title: $title,
-                when_over: $when_over,
+                step: $step,
                 gauge: $gauge,
                 figure: $gauge.compared(),
                 policy: $policy,
@@ -206,11 +206,6 @@ impl PartialEq for Finding {
 impl Eq for Finding {}
 
 impl Finding {
-    /// Says that it no longer holds. `subject` may be empty.
-    pub(crate) fn describe_end(&self, subject: &str) -> String {
-        self.when_over.replace("{subject}", subject).trim_start().to_owned()
-    }
-
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
         let judged = self.judge_as_queue(facts);
         match &facts.sample.ways.doubt {

@@ -63,6 +63,10 @@ pub(crate) enum NextStep {
 }
 
 impl NextStep {
+    pub(crate) fn if_gone(has_one_worker: bool) -> &'static str {
+        if has_one_worker { "if that worker is gone, " } else { "if those workers are gone, " }
+    }
+
     pub(in crate::diagnosis) fn restart_workers() -> Self {
         Self::Do("restart the workers".to_owned())
     }

@@ -83,6 +83,8 @@ pub(in crate::diagnosis) const TREND_SPAN: Duration = Duration::from_secs(30);
 
 /// Shorter than [`RATE_SPAN`], so that a burst that's still in the rate of arrivals doesn't count as growth.
 const GROWTH_SPAN: Duration = Duration::from_secs(7);
+/// How far back [`Trend::has_declined`] looks for a peak.
+const DECLINE_SPAN: Duration = Duration::from_secs(300);
 /// How far back [`Heard::was_heard`] looks.
 const WAS_HEARD_SPAN: Duration = Duration::from_secs(300);
 /// After this many samples with jobs and without a wake-up, one wake-up proves nothing.
@@ -107,6 +109,8 @@ pub struct Trend {
     pub ready_growth: Option<f64>,
     /// Whether fewer jobs are ready than a few seconds ago, or than in the first sample.
     pub has_shrunk: bool,
+    /// Whether the ready jobs have kept falling since their peak, by more than chance explains.
+    pub has_declined: bool,
     /// Whether nearly all of the recent growth came at once.
     pub is_burst: bool,
     /// Whether `now` may still count seconds in which nothing got done.
@@ -379,9 +383,31 @@ impl Series {
                 .or(self.points.front())
                 .and_then(|from| self.ready_growth(from))
                 .is_some_and(|jobs| jobs < 0.0),
+            has_declined: self.has_declined(now),
             is_burst: self.is_burst(now),
             has_stood: self.has_stood(now),
         }
+    }
+
+    fn has_declined(&self, now: Duration) -> bool {
+        let (mut ready, mut arrived) = (Vec::new(), Vec::new());
+        let recent = self.points.iter().rev().take_while(|point| point.at + DECLINE_SPAN >= now);
+        for (point, before) in recent.zip(self.points.iter().rev().skip(1).map(Some).chain([None])) {
+            let Some(jobs) = point.exact_ready() else { continue };
+            let seconds = before.map_or(0.0, |before| point.at.saturating_sub(before.at).as_secs_f64());
+            ready.push(jobs);
+            arrived.push(point.values[Curve::Arrived as usize].unwrap_or(0.0) * seconds);
+        }
+        // Both are newest first.
+        let most = ready.iter().copied().fold(0.0, f64::max);
+        let Some(peak) = ready.iter().position(|jobs| *jobs == most).filter(|peak| *peak > 1) else {
+            return false;
+        };
+        // Of n jobs that arrive at random, √n more or fewer are chance.
+        let chance = 3.0 * arrived[..peak].iter().sum::<f64>().max(1.0).sqrt();
+        // A worker that claims in batches makes the number fall at one go, and then rise.
+        let (later, earlier) = ready[..peak].split_at(peak / 2);
+        most - ready[0] >= chance && mean(later) < mean(earlier)
     }
 
     /// Whether nothing got done in the span before that of the rates.

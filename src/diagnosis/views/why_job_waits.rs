@@ -252,7 +252,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     if let Standing::Long(run) = standing {
         return because(
             job_runs_long::FINDING.name,
-            job_runs_long::describe(facts, lease, &run).join("; "),
+            job_runs_long::describe(facts, lease, &run, &[lease]).join("; "),
         );
     }
     let roster = facts.roster();

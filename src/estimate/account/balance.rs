@@ -13,6 +13,7 @@
 use super::done_rate::DoneSources;
 use super::job_counts::{DONE_WINDOW, JobCounts, needs_second_sample};
 use super::lagging_counter::LaggingCounter;
+use super::open_inserts::OpenInserts;
 use crate::model::{Reading, Trouble, Turnover};
 
 #[derive(Default)]
@@ -20,6 +21,7 @@ pub(in crate::estimate) struct Balance {
     /// The passes within [`DONE_WINDOW`], oldest first.
     earlier: Vec<JobCounts>,
     inserts: LaggingCounter,
+    open_inserts: OpenInserts,
     last: Entry,
 }
 
@@ -35,6 +37,7 @@ impl Balance {
     /// The next pass can't be compared with the earlier ones.
     pub(in crate::estimate) fn clear(&mut self) {
         self.earlier.clear();
+        self.open_inserts.clear();
     }
 
     pub(in crate::estimate) fn add(&mut self, mut now: JobCounts, arrivals_lag: bool) -> Entry {
@@ -59,6 +62,7 @@ impl Balance {
             },
             turnover: self.earlier.last().and_then(|last| now.turnover_since(last)),
         };
+        self.last.done.settled_ids = self.open_inserts.add(&now, &self.last.done.ids);
         self.earlier.retain(|earlier| now.at - earlier.at < DONE_WINDOW);
         self.earlier.push(now);
         self.last.clone()

@@ -57,6 +57,12 @@ pub(in crate::estimate) fn set_rates(
     } else if done.choose() == Some(DoneSource::Ids) && do_only_ids_move(sample) {
         done.ids = Reading::at_least(0.0, now);
     }
+    // The pace has gone by all missing ids, so that an open transaction changes no level.
+    if let Some(settled) = done.settled_ids.take().filter(|_| done.ids.is_current())
+        && (!done.ids.is_bound() || !settled.is_current())
+    {
+        done.ids = settled;
+    }
     sample.flow.done = done.rate();
     sample.activity.done_source = done.choose();
     // Failures count even if successes leave no trace. An attempt that's retried between two reads may then be missed.

@@ -20,6 +20,8 @@ pub(in crate::estimate) struct DoneSources {
     /// If this table's ids give no rate, that's the reason.
     pub lack_of_ids: Option<Trouble>,
     pub ids: Reading<f64>,
+    /// Replaces that rate in the end, if transactions have lately held ids.
+    pub settled_ids: Option<Reading<f64>>,
     pub pages: Option<Reading<f64>>,
     pub newest_rows: Option<Reading<f64>>,
     /// Whether those were read within the span of a rate.
@@ -53,7 +55,7 @@ impl DoneSources {
 
     pub(in crate::estimate) fn rate(&self) -> Reading<f64> {
         let chosen = match self.choose() {
-            Some(DoneSource::EndTimes) => return self.end_times.clone().unwrap_or_default(),
+            Some(DoneSource::EndTimes) => return self.by_end_times(),
             Some(DoneSource::Reports) => self.reported(),
             Some(DoneSource::Ids) => Some(self.ids.clone()),
             Some(DoneSource::Pages) => self.pages.clone(),
@@ -72,6 +74,17 @@ impl DoneSources {
             rate = not_below(rate, &drain);
         }
         rate
+    }
+
+    /// The ends are read less often than a drain reports, so they may be from before it began.
+    fn by_end_times(&self) -> Reading<f64> {
+        let rate = self.end_times.clone().unwrap_or_default();
+        match self.reported().filter(|drain| !self.is_own_queue && drain.at() > rate.at()) {
+            Some(drain) if drain.current().copied() > rate.current().map(|rate| rate * 2.0) => {
+                not_below(rate, &drain)
+            }
+            _ => rate,
+        }
     }
 
     fn reported(&self) -> Option<Reading<f64>> {

@@ -12,6 +12,8 @@ pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
 pub(in crate::estimate) struct JobCounts {
     pub at: DateTime<Utc>,
     pub arrived: Result<Option<i64>, Trouble>,
+    /// The open transactions that have taken ids.
+    pub inserters: Vec<String>,
     /// Jobs that are neither done nor failed.
     rest: Option<i64>,
     failed: Option<i64>,
@@ -35,6 +37,7 @@ impl JobCounts {
         Self {
             at,
             arrived,
+            inserters: Vec::new(),
             lacks_state: states.any(is_lacking),
             failure,
             rest: counts.open(),
@@ -49,6 +52,11 @@ impl JobCounts {
             return None;
         }
         Some(self.rest? + self.failed?)
+    }
+
+    /// The ids whose jobs are done, or can't be seen.
+    pub(super) fn missing_ids(&self) -> Option<i64> {
+        Some(self.arrived.clone().ok()?.unwrap_or(0) - self.left()?)
     }
 
     /// Of the states that were counted in both passes.
@@ -124,6 +132,7 @@ pub(super) fn counts(second: i64, arrived: i64, ready: Option<i64>) -> JobCounts
     JobCounts {
         at: DateTime::UNIX_EPOCH + TimeDelta::seconds(second),
         arrived: Ok(Some(arrived)),
+        inserters: Vec::new(),
         rest: ready,
         failed: Some(0),
         is_failed_old: false,

@@ -7,6 +7,7 @@ mod best_rates;
 mod done_rate;
 mod job_counts;
 mod lagging_counter;
+mod open_inserts;
 mod rollbacks;
 mod traffic;
 mod vanished;

@@ -11,7 +11,7 @@ use super::world::{Setting, World};
 use crate::config::{Settings, Thresholds};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::views::check::{Ranges, check};
-use crate::diagnosis::{Assessment, Change, Diagnosis, Problem};
+use crate::diagnosis::{Assessment, Diagnosis, Problem};
 use crate::diagnosis::{FINDINGS, Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::export::metrics::render;
@@ -31,8 +31,6 @@ pub(super) struct Watcher {
     pub(super) outages: Outages,
     /// Whether its own worker runs beside the others.
     pub(super) drains: bool,
-    /// The alerts that the last sample fired or ended.
-    pub(super) changes: Vec<Change>,
     limits: Vec<Limits>,
     ends_read_at: Option<i64>,
     failed_at_last_read: u64,
@@ -48,7 +46,6 @@ impl Watcher {
             transcript: None,
             outages: Outages::default(),
             drains: false,
-            changes: Vec::new(),
             limits: Vec::new(),
             ends_read_at: None,
             failed_at_last_read: 0,
@@ -100,7 +97,7 @@ impl Watcher {
         followed.ends = self.read_ends(world);
         followed.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
-        self.changes = self.watch.observe(&sample, None);
+        self.watch.observe(&sample, None);
         self.sample = sample;
         let verdict = self.watch.diagnose(&self.sample);
         if self.transcript.is_some() {

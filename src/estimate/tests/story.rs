@@ -8,8 +8,9 @@ use super::generated::{Day, STEP_S, looks_steady, seeds};
 use super::model::Watcher;
 use super::reads::at;
 use super::world::{Job, Traffic, Workers, World};
-use crate::diagnosis::{Diagnosis, Level};
+use crate::diagnosis::{Assessment, Diagnosis, Level};
 use crate::model::Now;
+use crate::tui::state::Judgement;
 use crate::tui::state::events::{Log, Tone};
 
 const MINUTE: i64 = 60;
@@ -138,9 +139,14 @@ impl Story {
     fn look(&mut self, world: &World) -> Diagnosis {
         let verdict = self.watcher.look(world);
         let now = Now { mono: Duration::from_secs(world.now as u64), wall: at(world.now) };
-        for change in &self.watcher.changes {
-            self.log.push_alert(now, "jobs", change, &self.watcher.assessment().problems);
-        }
+        let assessment = &self.watcher.assessment();
+        self.log.follow_problems(Judgement {
+            queue: "jobs",
+            assessment,
+            tells_of_server: true,
+            server_now: now.wall,
+            now,
+        });
         verdict
     }
 
@@ -205,7 +211,7 @@ impl Story {
 
     fn has_one_end(&self, fault: Fault, world: &World) -> Outcome {
         let mut ends = Vec::new();
-        for line in self.log.story().filter(|line| line.tone == Tone::Good) {
+        for line in self.log.newest().filter(|line| line.tone == Tone::Good) {
             let second = line.at.as_secs() as i64;
             let is_of_failures = matches!(line.alert, Some("failing" | "broken"));
             // Without any trace of successes, a few everyday failures warn, and nothing shows that failures are over.
@@ -216,7 +222,7 @@ impl Story {
                 ends.push((second, line.text.as_str()));
             }
         }
-        let last = self.log.story().next();
+        let last = self.log.newest().next();
         match ends[..] {
             [] if last.is_none_or(|line| line.tone == Tone::Good) || !world.setting.shows_successes() => {
                 Ok(())
@@ -229,6 +235,27 @@ impl Story {
             )),
         }
     }
+}
+
+/// Where both blame the same culprit, they mark the same leases.
+fn have_same_leases(open: &Story, late: &Story) -> Outcome {
+    let [open, late] = [open, late].map(|story| story.watcher.assessment());
+    let culprit = |of: &Assessment| {
+        let types = BTreeSet::from_iter(of.blamed.types.keys().cloned());
+        (of.headline.level >= Level::Warn).then(|| (of.headline.headline.clone(), types))
+    };
+    let leases = |of: &Assessment| {
+        BTreeSet::from_iter(of.blamed.leases.iter().filter(|_| of.blamed.stuck > Some(Level::Ok)).cloned())
+    };
+    if culprit(&open).is_none() || culprit(&open) != culprit(&late) || leases(&open) == leases(&late) {
+        return Ok(());
+    }
+    Err(format!(
+        "{}: the open one marks {:?}, and the late one {:?}",
+        open.headline.headline,
+        leases(&open),
+        leases(&late)
+    ))
 }
 
 fn play(fault: Fault, mut world: World) -> Outcome {
@@ -263,6 +290,11 @@ fn play(fault: Fault, mut world: World) -> Outcome {
                     world.now, story.opened_at
                 ));
             }
+        }
+        if let [open, late] = &stories[..]
+            && world.now < FIX_AT
+        {
+            have_same_leases(open, late).map_err(|what| format!("at {} s, {what}", world.now))?;
         }
         if world.now > FIX_AT + MINUTE && !is_any_firing {
             break;

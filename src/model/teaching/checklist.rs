@@ -133,7 +133,10 @@ impl Injection {
             Fault::BadDeploy => vec![
                 see(Sign::Warning("failing"), "pgwake warns of the type that fails, and names its error"),
                 then(Sign::Undone, "you choose the fault again, which rolls the deploy back"),
-                then(Sign::NoProblem, "jobs succeed again; if any stay failed, the top row offers a retry"),
+                then(
+                    Sign::NoProblem,
+                    "jobs succeed again; if any stay failed, the Overview offers a retry",
+                ),
             ],
             Fault::StopScheduler => vec![
                 see(Sign::ScheduleOverdue, "pgwake says when the recurring job last ran"),
@@ -212,7 +215,7 @@ impl Injection {
                 vec![
                     see(Sign::WorkerGone, format!("pgwake sees that {worker} is dead")),
                     see(Sign::WorkerHolds, format!("it still holds its {jobs}")),
-                    then(Sign::WorkerHoldsNothing, "you release them from the top row"),
+                    then(Sign::WorkerHoldsNothing, "you release them on the Overview"),
                     well,
                 ]
             }

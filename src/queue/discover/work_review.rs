@@ -95,7 +95,9 @@ impl Queue {
         }
         // A word stops a job, whatever the other columns say.
         if at != Transition::GiveUp || !table.layout.has(Role::Status) {
-            review.unchecked = comparison.unchecked.map(|why| format!("Unchecked: {why}."));
+            review.unchecked = comparison
+                .unchecked
+                .map(|why| format!("pgwake couldn't compare this with a row of yours: {why}."));
         }
         Ok(Some(review))
     }
@@ -161,7 +163,9 @@ impl Queue {
                 binary_format(session).await?
             );
         }
-        review.unchecked = comparison.unchecked.map(|why| format!("Unchecked: {why}."));
+        review.unchecked = comparison
+            .unchecked
+            .map(|why| format!("pgwake couldn't compare this with a row of yours: {why}."));
         Ok(Some(review))
     }
 }

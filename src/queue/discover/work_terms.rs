@@ -53,7 +53,13 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
             }
         }
     }
-    conditions.extend(table.due_columns().map(|column| format!("{} is due", column.name)));
+    for column in table.due_columns() {
+        conditions.push(format!(
+            "{} {}has passed",
+            column.name,
+            if column.not_null { "" } else { "is empty or " }
+        ));
+    }
     let mut text = match conditions.as_slice() {
         [] => "every row".to_owned(),
         all => format!("rows where {}", all.join(" and ")),

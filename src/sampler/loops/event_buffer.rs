@@ -46,10 +46,6 @@ impl EventBuffer {
     }
 }
 
-pub fn log_note(sink: &dyn MessageSink, text: &str) {
-    sink.emit(Message::Note(crate::model::Note { warn: false, text: crate::text::clean(text) }));
-}
-
 /// Whether an event is purely informational. Such events are dropped first, because dropping a state change would leave
 /// the screen showing the old state.
 fn is_message(event: &Message) -> bool {
@@ -128,7 +124,7 @@ mod tests {
     #[test]
     fn a_pass_over_many_queues_loses_nothing() {
         let events = EventBuffer::default();
-        log_note(&events, "first");
+        events.emit(Message::Note(Note { warn: false, text: "first".into() }));
         (0..CAPACITY * 2).for_each(|n| events.emit(sample(&n.to_string(), 1)));
         assert_eq!(std::iter::from_fn(|| events.try_next()).count(), CAPACITY * 2 + 1);
     }

@@ -40,7 +40,9 @@ impl Listing {
             },
             false => SearchLimits {
                 has_sums: query.goes_by_time(),
-                gives_hints: query.text.is_some() || query.goes_by_time(),
+                gives_hints: query.text.is_some()
+                    || query.goes_by_time()
+                    || query.state.is_some() && query.cause.is_none(),
                 ..SearchLimits::whole_table(LISTED)
             },
         };

@@ -7,7 +7,6 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::event_buffer::log_note;
 use crate::model::{Message, MessageSink, Trouble};
 use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::{self, StepReader};
@@ -31,7 +30,8 @@ pub async fn watch(conninfo: Conninfo, sink: Arc<dyn MessageSink>, mut on: watch
         // Only pgwake's workers report steps, and most databases have none.
         let is_expected = matches!(error.trouble(), Trouble::Missing | Trouble::NoPrivilege);
         if reported.as_ref() != Some(&why) && !is_expected {
-            log_note(sink.as_ref(), &format!("can't show the steps of workers: {why}"));
+            let text = crate::text::clean(&format!("can't show the steps of workers: {why}"));
+            sink.emit(Message::Note(crate::model::Note { warn: true, text }));
             reported = Some(why);
         }
         sleep(if error.is_connection_limit() || is_expected { TRY_AGAIN_AT_LIMIT } else { TRY_AGAIN })

@@ -30,6 +30,8 @@ pub(in crate::sampler) struct ServerAnswers {
     pub tables: Reading<Vec<Vec<TableLock>>>,
     /// One entry for each queue.
     pub row_security: Reading<Vec<bool>>,
+    /// The open transactions that have taken an id, by the name of its sequence.
+    pub inserters: HashMap<String, Vec<String>>,
     /// Queried only if a queue is slow to read, and not in every pass.
     pub blockers: Option<Reading<Vec<VacuumBlocker>>>,
     /// Server time of the second round trip, which reads the lock details.
@@ -110,6 +112,8 @@ pub(in crate::sampler) async fn ask_server(
 ) -> Result<ServerAnswers, Error> {
     let ServerQuestions { long_transaction, lockers, shared, .. } = questions;
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
+    let sequences =
+        Vec::from_iter(queues.iter().filter(|queue| !queue.arrivals_lag()).filter_map(Queue::id_sequence));
     let with_advisory_locks = queues.iter().any(Queue::has_advisory_locks);
     let wanted = Wanted {
         long: long_transaction,
@@ -128,7 +132,7 @@ pub(in crate::sampler) async fn ask_server(
     let (clock, figures, summary, backends, blockers) = join!(
         server_figures::clock(session),
         only_if(known.is_none(), figures),
-        locks::summarize_locks(session, &relations),
+        locks::summarize_locks(session, &relations, &sequences),
         only_if(questions.needs_backends, server_figures::backends(session)),
         only_if(questions.needs_blockers, find_vacuum_blockers(session)),
     );
@@ -157,6 +161,7 @@ pub(in crate::sampler) async fn ask_server(
         backends: backends.map(|backends| reading(backends, now)).unwrap_or_default(),
         tables: summary.map(|_| vec![Vec::new(); relations.len()]),
         row_security: summary.map(|summary| summary.row_security.clone()),
+        inserters: summary.value().map(|summary| summary.inserters.clone()).unwrap_or_default(),
         blockers: blockers.map(|blockers| reading(blockers, now)),
         locks_ms: 0.0,
     };

@@ -441,6 +441,8 @@ fn build_sample(
     };
     let row_changes = history.take_row_changes(answers.row_changes);
     history.estimator.add_row_changes(row_changes, now);
+    let inserters = queue.id_sequence().and_then(|name| server.inserters.get(name));
+    history.estimator.add_inserters(inserters.cloned().unwrap_or_default());
     let mut sample = history.estimator.count(counted, &last);
     // The first pass asks before it knows whether any job waits.
     if !sample.evidence.locked_rows.is_current()

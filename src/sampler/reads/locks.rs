@@ -2,6 +2,7 @@
 //!
 //! `pg_blocking_pids` stops the lock manager for a moment, so it's called only for the longest waits.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use tokio_postgres::Row;
@@ -61,24 +62,43 @@ pub(super) struct LockSummary {
     pub tables: bool,
     /// For each relation, whether row security hides rows from this role.
     pub row_security: Vec<bool>,
+    /// The open transactions that have taken an id, by the name of its sequence.
+    pub inserters: HashMap<String, Vec<String>>,
 }
 
 /// Reads only the catalog and `pg_locks`, so it never waits for a lock itself.
-pub(super) async fn summarize_locks(session: &Session, relations: &[String]) -> Result<LockSummary, Error> {
+pub(super) async fn summarize_locks(
+    session: &Session,
+    relations: &[String],
+    sequences: &[&str],
+) -> Result<LockSummary, Error> {
     let sql = format!(
         "select coalesce(bool_or({NOTIFY}), false), coalesce(bool_or(not l.granted), false),
                 coalesce(bool_or({AGAINST_CLAIMS}), false),
                 array(select exists (select from pg_class c where c.oid = to_regclass(r) and {hides_rows})
-                      from unnest($1::text[]) with ordinality as r(r, n) order by n)
-         from pg_locks l",
+                      from unnest($1::text[]) with ordinality as r(r, n) order by n),
+                coalesce(array_agg(s.name) filter (where s.name is not null), '{{}}'),
+                coalesce(array_agg(l.virtualtransaction) filter (where s.name is not null), '{{}}')
+         from pg_locks l
+         left join (select distinct name, to_regclass(name)::oid from unnest($2::text[]) name) s(name, oid)
+           on s.oid = l.relation and l.mode = 'RowExclusiveLock' and l.pid is distinct from pg_backend_pid()
+          and l.database = (select oid from pg_database where datname = current_database())",
         hides_rows = policies::hides_rows(),
     );
-    let row = session.query_one(&sql, &[(&relations, Type::TEXT_ARRAY)]).await?;
+    let row =
+        session.query_one(&sql, &[(&relations, Type::TEXT_ARRAY), (&sequences, Type::TEXT_ARRAY)]).await?;
+    let mut inserters: HashMap<String, Vec<String>> = HashMap::new();
+    for (sequence, transaction) in
+        row.field::<Vec<String>>(4)?.into_iter().zip(row.field::<Vec<String>>(5)?)
+    {
+        inserters.entry(sequence).or_default().push(transaction);
+    }
     Ok(LockSummary {
         notify: row.field(0)?,
         waits: row.field(1)?,
         tables: row.field(2)?,
         row_security: row.field(3)?,
+        inserters,
     })
 }
 

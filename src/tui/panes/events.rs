@@ -5,7 +5,7 @@ use crate::diagnosis::find;
 use crate::text::ago;
 use crate::tui::Role;
 use crate::tui::screens::events::{pieces, tone_style};
-use crate::tui::state::events::Line;
+use crate::tui::state::events::{Kind, Line};
 use crate::tui::widgets::alerts::runbook_rows;
 
 /// Only this many of the newest events are searched for a name.
@@ -17,8 +17,13 @@ pub(super) fn event(page: &mut Page<'_>, line: &Line) -> String {
     page.text(&format!("{symbol} {}", line.on_screen()), if role == Role::Dim { Role::Text } else { role });
     page.gap();
     let since = (ui.app.shown_now(ui.now).wall - line.wall).as_seconds_f64();
+    let workers = match &line.kind {
+        Kind::Workers(_, names) if names.len() > 1 => names.join(", "),
+        _ => String::new(),
+    };
     page.fields([
         ("time", format!("{}, {}", ui.clock(line.wall), ago(since))),
+        ("workers", workers),
         ("job", line.job.as_ref().map(|(queue, id)| format!("{id} of {queue}")).unwrap_or_default()),
     ]);
     if let Some((_, alert)) = line.alert.and_then(find) {
@@ -30,14 +35,14 @@ pub(super) fn event(page: &mut Page<'_>, line: &Line) -> String {
 
 pub(super) fn list_about(page: &mut Page<'_>, name: &str) {
     let ui = page.ui;
-    let newest = ui.app.world().log.story().take(SEARCHED);
+    let newest = ui.app.world().log.newest().take(SEARCHED);
     let about = newest.filter(|line| mentions(&line.text, name));
     page.list("Recent events", about, 10, |line| pieces(ui, line, line.on_screen()));
 }
 
 pub(super) fn list_recent(page: &mut Page<'_>) {
     let ui = page.ui;
-    page.list("Recent events", ui.app.world().log.story().take(10), 10, |line| {
+    page.list("Recent events", ui.app.world().log.newest().take(10), 10, |line| {
         pieces(ui, line, line.on_screen())
     });
 }

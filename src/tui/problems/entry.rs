@@ -82,11 +82,18 @@ impl Entry {
             place: Some(place),
             is_selected,
         };
+        if entry.ending.place.is_some() {
+            let (short, facts) = (entry.ending.clone(), entry.text_beside(ui, columns, place > 0));
+            entry.ending = Ending { words: format!("{}  ", short.words), offer: short.place, place: None };
+            if facts.is_empty() || entry.text_beside(ui, columns, place > 0) != facts {
+                entry.ending = short;
+            }
+        }
         // A key never stands without its condition.
         if usize::from(INDENT + MARGIN) + width(&entry.title) + 2 + entry.ending.width(ui) > columns.into()
             && !entry.ending.words.is_empty()
         {
-            entry.ending = Ending::default();
+            entry.ending = Ending::of_key(entry.ending.place);
         }
         entry
     }
@@ -125,10 +132,9 @@ fn describe_time(ui: Ui<'_>, row: &Problem, columns: u16) -> Option<String> {
     let start = ui.app.short_clock(since.at, now);
     let mark = if since.or_earlier { "≤" } else { "" };
     Some(match row.until {
-        Some(until) if !since.or_earlier && ui.app.short_clock(until, now) == start => {
-            format!("at {start}")
-        }
-        Some(until) => format!("{mark}{start} to {}", ui.app.short_clock(until, now)),
+        Some(until) if since.or_earlier => format!("until {}", ui.app.short_clock(until, now)),
+        Some(until) if ui.app.short_clock(until, now) == start => format!("at {start}"),
+        Some(until) => format!("{start} to {}", ui.app.short_clock(until, now)),
         None if columns >= WIDE => since.describe(&start, now),
         None => format!("since {mark}{start}"),
     })

@@ -53,11 +53,13 @@ fn works_here(ui: Ui<'_>, action: Action) -> bool {
 pub(super) struct Ending {
     pub words: String,
     pub offer: Option<Offer>,
+    /// The key that shows the culprit. It's left out unless there's room.
+    pub place: Option<Offer>,
 }
 
 impl Ending {
     pub(super) fn of_key(offer: Option<Offer>) -> Self {
-        Self { words: String::new(), offer }
+        Self { offer, ..Self::default() }
     }
 
     pub(super) fn width(&self, ui: Ui<'_>) -> usize {
@@ -65,30 +67,27 @@ impl Ending {
     }
 }
 
-/// The next step of a problem. A safe key comes before words, and those come before a key that only shows more.
+/// The next step of a problem: a safe key, or else words. The key that shows the culprit follows the words.
 pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Ending {
-    let words = |words: &str| Ending { words: words.to_owned(), offer: None };
-    match row.next_step().filter(|_| safe_remedies(ui, row).is_empty()) {
-        Some(NextStep::Do(step)) => words(&step),
+    let offer = key_of_row(ui, row, is_selected);
+    let acts = |offer: Offer| {
+        !matches!(offer.action, Action::Show(_) | Action::Causes | Action::Open | Action::Table)
+    };
+    let words = match row.next_step() {
+        None => return Ending::of_key(offer),
+        Some(_) if offer.is_some_and(acts) => return Ending::of_key(offer),
+        Some(NextStep::Do(words)) => words,
         Some(NextStep::ReleaseIfGone { has_one_worker })
-            if ui.app.list() == List::Problems || reaches(ui, row, Remedy::Release, false) =>
+            if !usable(ui, &[Remedy::Release]).is_empty()
+                && (ui.app.list() == List::Problems || reaches(ui, row, Remedy::Release, false)) =>
         {
-            if usable(ui, &[Remedy::Release]).is_empty() {
-                return Ending::of_key(key_of_row(ui, row, is_selected));
-            }
             let needs_cursor = !reaches(ui, row, Remedy::Release, is_selected);
             let offer = Some(Offer { needs_cursor, ..Offer::new(Remedy::Release.key(), "releases") });
-            Ending {
-                offer,
-                ..words(if has_one_worker {
-                    "if that worker is gone, "
-                } else {
-                    "if those workers are gone, "
-                })
-            }
+            return Ending { words: NextStep::if_gone(has_one_worker).to_owned(), offer, place: None };
         }
-        _ => Ending::of_key(key_of_row(ui, row, is_selected)),
-    }
+        Some(NextStep::ReleaseIfGone { .. }) => row.finding.step.to_owned(),
+    };
+    Ending { words, offer: None, place: offer }
 }
 
 /// The safe key, from where the cursor is.

@@ -1,11 +1,13 @@
 //! The log of events, newest first: the whole screen, and its latest lines for the Overview.
 
+use chrono::TimeDelta;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::diagnosis::{Level, Problem};
 use crate::text::{count, width};
 use crate::tui::paint::{self, Piece};
-use crate::tui::state::events::{Line, Tone};
+use crate::tui::state::events::{Kind, Line, Tone};
 use crate::tui::state::lists::{ColumnName, EventColumn, List};
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::{Role, Ui};
@@ -30,7 +32,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut title = vec![
         ui.piece("Events", Role::Title),
         ui.piece(
-            format!(" · {} · newest first", count(ui.app.world().log.story().count() as u64)),
+            format!(" · {} · newest first", count(ui.app.world().log.newest().len() as u64)),
             Role::Dim,
         ),
     ];
@@ -58,7 +60,6 @@ pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> 
     let (symbol, role) = tone_style(line.tone);
     let text_role = match line.tone {
         Tone::Warn | Tone::Bad => role,
-        _ if line.is_routine => Role::Dim,
         _ => Role::Text,
     };
     vec![
@@ -68,22 +69,40 @@ pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> 
     ]
 }
 
+/// Without an incident, it's all entries. What the screen says elsewhere is left out.
+fn of_open_incident(ui: Ui<'_>) -> Vec<&Line> {
+    /// What caused an incident may have happened just before it.
+    const LEAD: TimeDelta = TimeDelta::minutes(1);
+    let rows = ui.app.problem_rows(ui.now);
+    let open = Vec::from_iter(rows.iter().filter(|row| row.level() > Level::Ok));
+    let to_wall = ui.app.shown_now(ui.now).wall - ui.app.server_now(ui.now);
+    let start = open.iter().filter_map(|row| Some(row.since?.at + to_wall - LEAD)).min();
+    let guide_since = ui.app.world().guide.as_ref().map(|(_, since)| *since);
+    let mut lines = Vec::new();
+    for line in ui.app.world().log.newest().take_while(|line| Some(line.wall) >= start) {
+        let is_own =
+            line.queue.as_ref().is_none_or(|name| ui.app.queue().is_some_and(|it| it.name == *name));
+        let is_left_out = match line.kind {
+            _ if !is_own => start.is_some(),
+            Kind::Problem => open
+                .iter()
+                .copied()
+                .flat_map(Problem::with_consequences)
+                .any(|row| line.alert == Some(row.finding.name)),
+            Kind::Fault => guide_since.is_some_and(|since| line.at >= since),
+            _ => false,
+        };
+        if !is_left_out {
+            lines.push(line);
+        }
+    }
+    lines
+}
+
 pub(in crate::tui) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) {
     let height = usize::from(inner.height);
     let cells = |line| usize::from(inner.width).saturating_sub(indent(ui, line)).max(8);
-    // The verdict has the problems that last.
-    let firing = ui.app.queue().map(|queue| queue.alerts.firing()).unwrap_or_default();
-    let is_in_verdict = |line: &&Line| {
-        let is_own =
-            line.queue.as_ref().is_none_or(|name| ui.app.queue().is_some_and(|it| it.name == *name));
-        is_own && line.tone != Tone::Good && firing.iter().any(|alert| line.alert == Some(alert.name))
-    };
-    // The demo's panel says what its fault has done.
-    let guide_since = ui.app.world().guide.as_ref().map(|(_, since)| *since);
-    let is_in_guide = |line: &&Line| line.is_fault && guide_since.is_some_and(|since| line.at >= since);
-    let story = ui.app.world().log.story();
-    let newest =
-        story.filter(|line| !line.is_routine && !is_in_verdict(line) && !is_in_guide(line)).take(height);
+    let newest = of_open_incident(ui).into_iter().take(height);
     let lines: Vec<(&Line, Vec<String>)> =
         newest.map(|l| (l, paint::wrap(l.on_screen(), cells(l)))).collect();
     // at most two rows per event, unless everything fits; the Events screen has the full text

@@ -1,5 +1,8 @@
 //! Lists of single jobs: those of a type, a cause or a search, and the latest of the selected type.
 
+use std::cmp::Reverse;
+
+use chrono::{DateTime, TimeDelta, Utc};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -157,11 +160,8 @@ pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsV
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     let list = view.list.as_ref().map(|(list, _)| list);
     let mut jobs: Vec<&JobRow> = list.and_then(|list| list.jobs.value()).into_iter().flatten().collect();
-    JobRow::sort_by_recency(&mut jobs);
-    // Finished jobs get at least half of the lines.
-    let room = usize::from(inner.height);
-    let open_jobs = jobs.iter().take_while(|job| !job.state.is_some_and(JobState::is_finished)).count();
-    jobs.drain(open_jobs.min((room / 2).max(room.saturating_sub(jobs.len() - open_jobs)))..open_jobs);
+    let read_at = list.map(|list| list.taken_at).unwrap_or_default();
+    jobs.sort_by_key(|job| Reverse(last_change(job, read_at)));
     let id_width =
         jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(usize::from(inner.width / 6).max(12));
     let mut lines: Vec<Vec<Piece>> = jobs.iter().map(|job| latest_line(ui, job, id_width)).collect();
@@ -176,6 +176,16 @@ pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsV
     }
     for (y, line) in (inner.y..inner.bottom()).zip(&lines) {
         paint::draw_line(buf, inner.x + 3, y, inner.width.saturating_sub(3), line);
+    }
+}
+
+/// When it ended, started or became due. `None` for a job that's still to come.
+fn last_change(job: &JobRow, now: DateTime<Utc>) -> Option<DateTime<Utc>> {
+    match (job.state, job.ran_s) {
+        (Some(JobState::Running), Some(seconds)) => {
+            now.checked_sub_signed(TimeDelta::try_milliseconds((seconds * 1e3) as i64)?)
+        }
+        _ => job.ended.max(job.due.filter(|due| *due <= now)),
     }
 }
 

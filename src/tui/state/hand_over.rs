@@ -1,7 +1,7 @@
 //! The hand-over report of the moment on the screen.
 
 use super::dialogs::dialog::Dialog;
-use super::log::events::{Line, Tone};
+use super::log::events::{Kind, Line, Tone};
 use super::{App, QueueState};
 use crate::diagnosis::FleetView;
 use crate::export;
@@ -26,16 +26,17 @@ fn report(app: &App, now: Now) -> Report<'_> {
     let others =
         world.queues.iter().filter(|queue| app.queue().is_none_or(|shown| shown.name != queue.name));
     let is_trouble = |line: &&Line| {
-        matches!(line.tone, Tone::Warn | Tone::Bad) && !line.is_operation || line.alert.is_some()
+        !line.is_action() && !matches!(line.tone, Tone::Info | Tone::Back) || line.kind == Kind::Outage
     };
     // The report's times are the server's, as in the verdict.
     let offset = app.server_now(now) - shown.wall;
     let entry = |line: &Line| Entry { at: line.wall + offset, text: line.text.clone() };
-    let action = |line: &Line| match line.is_by_other || app.setup.operator.is_empty() {
-        true => entry(line),
-        false => Entry { text: format!("{}, by {}", line.text, app.setup.operator), ..entry(line) },
-    };
-    let actions = world.log.newest().rev().filter(|line| line.tone == Tone::Action || line.is_operation);
+    let action =
+        |line: &Line| match matches!(line.kind, Kind::OthersAction(_)) || app.setup.operator.is_empty() {
+            true => entry(line),
+            false => Entry { text: format!("{}, by {}", line.text, app.setup.operator), ..entry(line) },
+        };
+    let actions = world.log.newest().rev().filter(|line| line.is_action());
     let mut done: Vec<Entry> = actions.map(action).collect();
     if let Some(what) = &world.log.under_way {
         done.push(Entry { at: app.server_now(now), text: format!("still under way: {what}") });

@@ -86,7 +86,7 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
             if is_release && app.has_stuck_job(&name) && has_expired && !are_all_listed {
                 only.live = false;
             } else if is_release && app.has_stuck_job(&name) {
-                let stuck = app.leases_worst_first().filter(|lease| app.lease_mark(lease).is_some());
+                let stuck = app.leases_worst_first().filter(|lease| app.is_stuck(lease));
                 only.ids = Some(stuck.map(|lease| lease.id.clone()).collect());
             }
             all(JobMatch { type_title: name, ..only })

@@ -55,6 +55,8 @@ pub(super) use listing::tiles::Tile;
 pub(super) use listing::tracks::{Columns, Load, Track, Tracks};
 pub use listing::{lists, selection, sessions, table};
 pub use log::events;
+#[cfg(test)]
+pub(crate) use log::problems::Judgement;
 #[cfg(feature = "internals")]
 pub use past::history;
 pub(crate) use past::memory::Memory;

@@ -191,7 +191,7 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
                 Some((alert, _)) => Some(Dialog::Runbook { alert, top: 0, listed: false }),
                 None => line.map(|l| Dialog::Text {
                     title: format!("Event at {}", app.dated_clock(l.wall, now.wall)),
-                    lines: vec![l.text.clone()],
+                    lines: vec![l.on_screen().to_owned()],
                     intent: None,
                 }),
             };

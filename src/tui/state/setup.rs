@@ -35,6 +35,9 @@ pub struct Setup {
     pub bar: Option<String>,
     /// Faults that can be injected; empty outside the demo.
     pub faults: Vec<Fault>,
+    /// Opens the demo's database.
+    #[serde(skip)]
+    pub psql_command: Option<String>,
     pub worker: WorkerSetup,
     /// Command that the worker runs for each job. Its arguments may be secret, so recordings leave it out.
     #[serde(skip)]
@@ -81,6 +84,7 @@ impl Setup {
             label: None,
             bar: None,
             faults: Vec::new(),
+            psql_command: None,
             worker: WorkerSetup::Unavailable { how: "no handler is configured".to_owned() },
             runs: None,
             asks_for_command: false,

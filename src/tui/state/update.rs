@@ -130,7 +130,7 @@ fn on_event(app: &mut App, event: Message, now: Now) -> Vec<Intent> {
         return Vec::new();
     }
     let is_sample = matches!(event, Message::Sample(_));
-    let is_unlogged = matches!(&event, Message::Wake(wake) if wake.too_long.is_none());
+    let is_unlogged = matches!(event, Message::Wake(_));
     let mut ask = None;
     // no need to check for missing samples when a sample has just arrived
     let mut intents = if is_sample { Vec::new() } else { on_silence(app, now) };
@@ -176,7 +176,7 @@ fn on_event(app: &mut App, event: Message, now: Now) -> Vec<Intent> {
                     super::dialogs::worker_stop::on_trouble(app, why);
                 }
             }
-            on_worker(&mut app.world, event);
+            on_worker(&mut app.world, event, now);
         }
         Message::Action(mut event) => {
             if let ActionEvent::Preview(preview) = &mut event {

@@ -1,6 +1,6 @@
 //! Everything known about the server, its queues and the worker in this dashboard.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +75,9 @@ pub struct World {
     pub worker: Embedded,
     /// The queues that were confirmed when the worker was last started.
     pub(super) worker_queues: Vec<String>,
-    /// Whether that was for one job only.
+    /// The names that the worker has had on its leases.
+    pub(super) drain_names: HashSet<String>,
+    /// Whether it was started for one job only.
     pub(super) is_worker_on_trial: bool,
     /// What the running worker has recorded, by queue.
     pub(crate) drains: HashMap<String, DrainProgress>,

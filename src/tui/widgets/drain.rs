@@ -71,9 +71,9 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
             push_wrapped(ui, &mut rows, &clean(&what), Role::Text, cells);
             push_last_rows(ui, &mut rows, &run.error, cells);
             rows.push(Vec::new());
-            let doubt = "No row shows when or how your application gives a job up.";
+            let doubt = "pgwake doesn't know how your application marks a job as failed for good.";
             push_wrapped(ui, &mut rows, doubt, Role::Text, cells);
-            keys = vec![("t", "answer that, and try again"), change, ("Esc", "stop")];
+            keys = vec![("t", "tell it, and try again"), change, ("Esc", "stop")];
         }
         DrainStage::Trying => {
             push_wrapped(ui, &mut rows, "running one job …", Role::Dim, cells);

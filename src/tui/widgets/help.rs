@@ -82,7 +82,16 @@ pub(super) fn rows(ui: Ui<'_>, top: usize, cells: usize, room: usize) -> Rows {
         rows.resize(rows.len().max(room.saturating_sub(2)), Vec::new());
     }
     rows.push(vec![ui.piece("All keys", Role::Title)]);
-    for binding in ui.app.keys().iter() {
+    let (screens, others): (Vec<_>, Vec<_>) =
+        ui.app.keys().iter().partition(|it| matches!(it.action, Action::Show(_)));
+    let digits = Vec::from_iter(
+        screens.iter().filter(|it| !it.keys.is_empty()).map(|it| ui.app.keys().key_text(it.action)),
+    );
+    rows.push(vec![
+        ui.piece(digits.join(" "), Role::Key),
+        ui.piece("  the screens, in the order of their tabs", Role::Text),
+    ]);
+    for binding in others {
         if !binding.keys.is_empty() && ui.app.offers(binding.scope) && ui.app.allows(binding.action) {
             rows.push(entry(ui, &binding.keys_text(), Role::Key, binding.help));
         }
@@ -112,6 +121,9 @@ fn first_page(ui: Ui<'_>, cells: usize) -> Rows {
         }
     }
     push_wrapped(ui, &mut rows, describe_screen(ui), Role::Dim, cells.min(2 * COLUMN));
+    if let Some(command) = &ui.app.setup().psql_command {
+        push_wrapped(ui, &mut rows, &format!("To look inside: {command}"), Role::Dim, cells);
+    }
     rows
 }
 
@@ -131,46 +143,19 @@ fn entry(ui: Ui<'_>, name: &str, role: Role, meaning: &str) -> Vec<Piece> {
     vec![ui.piece(format!("{} ", fit(name, 11)), role), ui.piece(meaning, Role::Text)]
 }
 
-/// The purpose of the current screen, and what Enter does there.
+/// The purpose of the current screen, in one line.
 fn describe_screen(ui: Ui<'_>) -> &'static str {
     match ui.app.screen() {
-        _ if ui.app.board().is_some() => {
-            "All queues, worst first. \"age\" is the time since the numbers were read. Rows keep their places for \
-             15 s after a key. Enter opens a queue's dashboard, and Esc returns from there."
-        }
-        Screen::Overview => {
-            "Is work getting done, and if not, why? All rows share one time axis, and failures are red. Tab moves the \
-             cursor to the workers and the figures, and Enter explains a row."
-        }
+        _ if ui.app.board().is_some() => "All queues, worst first. Enter opens a queue, and Esc returns.",
+        Screen::Overview => "Is work getting done, and if not, why? All rows share one time axis.",
         Screen::Jobs if ui.app.jobs_view().is_some() => {
-            "Jobs as they were when the list was read. Enter opens a job. Payloads stay hidden until you press the \
-             key for them."
+            "Jobs as they were when the list was read. Enter opens a job."
         }
-        Screen::Jobs => {
-            "Jobs by type, read every 2 s, and why jobs failed, every 15 s. ≥ marks a count that stopped early. Enter lists the \
-             jobs. To search, type / and some words: 4711, order=4711, or failed mail yesterday 3:00-3:15."
-        }
-        Screen::Leases => {
-            "All leases, stuck ones first. A bar shows how long each has been held, against what's usual. Enter opens \
-             the job, r releases its lease, and Tab moves to the next panel."
-        }
-        Screen::Workers => {
-            "Workers that report, and others known only by their leases. Dead workers with jobs come first. \
-             A throttled worker waits because the server is busy. Enter opens a worker."
-        }
-        Screen::Sessions => {
-            "Sessions that block the queue or might: blocked sessions are listed below their blocker. Also long and \
-             idle transactions, listeners, old snapshots, prepared transactions and replication slots. Enter opens \
-             a session."
-        }
-        Screen::WakeUps if !ui.app.has_reported_steps() => {
-            "Each wake-up (NOTIFY) that pgwake hears while this screen is open, the sessions that listen, and how long new \
-             jobs wait for a worker. A digit stands for several wake-ups at once."
-        }
-        Screen::WakeUps => {
-            "How a wake-up (NOTIFY) leads to work. All workers hear it, wait a moment for more, and look for jobs. One \
-             gets the job, the others find nothing. Without a wake-up, a timer finds it later. Enter opens the job."
-        }
-        Screen::Events => "What happened, newest first. Enter shows an event in full.",
+        Screen::Jobs => "Jobs by type. Find one with /4711, /order=4711 or /failed mail yesterday.",
+        Screen::Leases => "The running jobs, stuck ones first. Each is a bar from its start.",
+        Screen::Workers => "Whether each worker is alive, and the jobs that it held.",
+        Screen::Sessions => "Sessions that block the queue or might. Blocked ones follow their blocker.",
+        Screen::WakeUps => "Each wake-up (NOTIFY), who listens, and how long new jobs wait.",
+        Screen::Events => "What began, what somebody did, and what ended. Newest first.",
     }
 }

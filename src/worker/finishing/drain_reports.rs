@@ -49,6 +49,13 @@ impl Run {
         }
     }
 
+    /// The last report doesn't wait for its turn.
+    pub(in crate::worker) fn report_drain_totals(&self) {
+        for progress in self.served.iter().filter_map(news_of) {
+            self.sink.emit(Message::Table(TableEvent::Drain(DrainEvent::Progress(progress))));
+        }
+    }
+
     pub(in crate::worker) fn next_drain_report(&self) -> Option<Instant> {
         let with_news = self.served.iter().filter(|served| news_of(served).is_some());
         with_news.filter_map(|served| Some(served.tally.as_ref()?.report_at())).min()

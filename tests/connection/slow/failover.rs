@@ -57,7 +57,8 @@ async fn the_dashboard_notices_read_only_mode_being_turned_on_and_off() {
         screen.wait_for("can't send a wake-up");
         run(&admin, &off).await;
         run(&admin, "select pg_reload_conf()").await;
-        screen.wait("it takes writes again", |t| t.contains("● listening") && !t.contains("read only"));
+        screen
+            .wait("it takes writes again", |t| t.contains("● pgwake listens") && !t.contains("read only"));
     }
     screen.press("q");
     assert_eq!(screen.end().0, 0);
@@ -103,7 +104,7 @@ async fn dashboard_and_worker_follow_a_failover_without_losing_jobs() {
     let second = connect(&pair.standby.conninfo(&db.name)).await;
     run(&second, "select pg_promote()").await;
     screen.wait("the new primary is named", |t| head(t).contains(&new) && head(t).contains("primary"));
-    screen.wait("and listened to", |t| t.contains("● listening"));
+    screen.wait("and listened to", |t| t.contains("● pgwake listens"));
     run(&second, "select pgwake.enqueue('mail', '{}') from generate_series(1, 5)").await;
     wait_until("the work goes on there", DEADLINE, async || {
         (number(&second, done).await == 10).then_some(())

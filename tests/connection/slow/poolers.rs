@@ -219,7 +219,7 @@ async fn a_listen_session_that_bypasses_the_pooler_receives_wakeups() {
     // The user and the database come from the main connection string.
     let direct = format!("host={} port={}", server.socket_dir().display(), server.port());
     let mut screen = Screen::start(&[&through, "--listen", &direct], &[], (140, 36));
-    screen.wait("it listens", |t| t.contains("● listening") && !t.contains("polling only"));
+    screen.wait("it listens", |t| t.contains("● pgwake listens") && !t.contains("polling only"));
     let client = db.connect().await;
     let work = [
         "work",

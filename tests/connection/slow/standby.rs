@@ -175,7 +175,7 @@ async fn the_dashboard_notices_a_promotion_and_allows_operations_again() {
     screen.wait("a primary that is listened to", |t| {
         !t.contains("STANDBY")
             && t.contains("primary")
-            && t.contains("● listening")
+            && t.contains("● pgwake listens")
             && !t.contains("read only")
     });
     let waiting = |sql| ask(&second, sql);

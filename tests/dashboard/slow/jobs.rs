@@ -37,7 +37,7 @@ async fn audited(db: &Db) -> Vec<String> {
 
 /// Opens the job list and moves the cursor to the job in this state.
 fn to_job(screen: &mut Screen, state: &str) {
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press("2");
     screen.wait("the types", |t| {
         t.contains("Jobs by type") && t.lines().any(|l| l.contains('▶') && l.contains("mail"))
@@ -186,7 +186,7 @@ async fn upper_a_counts_first_and_retries_the_failed_jobs_of_the_type_only() {
     )
     .await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press("2");
     screen.wait("the types", |t| t.contains("mail") && t.contains("pdf"));
     screen.press("/mail\r");
@@ -216,7 +216,7 @@ async fn upper_a_counts_first_and_retries_the_failed_jobs_of_the_type_only() {
 async fn a_job_is_found_by_its_id_and_stays_current_while_it_is_open() {
     let db = scene().await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press(":1\r");
     screen.wait("the reason, then the history", |t| {
         let at = |part| t.find(part).unwrap_or(usize::MAX);
@@ -257,7 +257,7 @@ async fn the_jobs_of_a_cause_are_retried_carefully_from_the_screen() {
     )
     .await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press("f");
     screen.wait("the largest cause first", |t| {
         t.lines().any(|l| {
@@ -289,7 +289,7 @@ async fn a_search_finds_jobs_by_payload_state_and_error() {
     )
     .await;
     let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     for (search, id, word) in
         [("customer=42", "4", "ready"), ("done", "5", "done"), ("smtp is", "1", "failed")]
     {

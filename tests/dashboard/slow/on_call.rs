@@ -36,9 +36,10 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
         text.contains(" before pgwake started ") && text.contains("jobs fail  since ")
     });
     screen.press("7");
-    screen.wait_for("mail jobs began to fail (before pgwake started)");
-    screen.wait_for("worker box-7 went silent (before pgwake started)");
-    screen.wait_for("901 done, 300 failed attempts");
+    screen.wait("the problem", |text| {
+        text.lines().any(|line| line.starts_with('│') && line.contains("jobs fail: "))
+    });
+    screen.wait_for("worker box-7 went silent");
 
     screen.press("H");
     screen.wait_for("the report is also in");

@@ -46,14 +46,14 @@ async fn the_listener_gives_the_last_connection_to_the_figures() {
     let db = migrated().await;
     let client = db.connect().await;
     let screen = Screen::start(&[&limited(&db, -1).await], &[], SIZE);
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     run(&client, &format!("alter role {} connection limit 1", db.name)).await;
     let end_others = "select pg_terminate_backend(pid) from pg_stat_activity
                       where usename = current_database() and application_name <> 'pgwake/listen'";
     // A login that was under way may have got past the limit.
     wait_until("the listener gives way", DEADLINE, async || {
         run(&client, end_others).await;
-        (!screen.text().contains("● listening")).then_some(())
+        (!screen.text().contains("● pgwake listens")).then_some(())
     })
     .await;
     run(&client, STUCK).await;

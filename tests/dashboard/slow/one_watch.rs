@@ -65,8 +65,11 @@ async fn assert_all_find(db: &Db, expected: &[&'static str]) {
     let mut screen = Screen::start(&["@shop", "--profile", "jobs"], &config.env(), ROOMY);
     screen.wait_for("sampled");
     // The Overview doesn't list a problem's consequences.
-    screen.press("7");
-    screen.wait("the findings", |text| text.contains("sampled") && in_text(text) == expected);
+    screen.press("!");
+    screen.wait("the findings", |text| {
+        let raised = text.lines().filter(|line| line.contains(['✖', '▲', '○']));
+        text.contains("sampled") && in_text(&raised.collect::<String>()) == expected
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -215,7 +215,7 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     let name = path.to_str().unwrap().to_owned();
     let args = ["--record", &name, "--interval", "100ms", db.conninfo()];
     let mut run = start(&args);
-    run.wait_for("● listening");
+    run.wait_for("● pgwake listens");
     let text = wait_until("the listening session is recorded", DEADLINE, async || {
         let text = fs::read_to_string(&path).ok()?;
         text.contains("LISTEN pgwake_work; SELECT pgwake.enqueue").then_some(text)

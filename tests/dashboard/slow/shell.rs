@@ -43,7 +43,7 @@ impl Job {
             ("PGWAKE_CONFIG", config.to_str().unwrap()),
         ];
         let screen = Screen::shell(JOB, &env, WIDE);
-        screen.wait_for("● listening");
+        screen.wait_for("● pgwake listens");
         Self { db, folder, screen }
     }
 
@@ -254,7 +254,7 @@ async fn no_color_disables_colours_and_the_c_locale_forces_ascii() {
         (vec![("COLORTERM", "truecolor"), ("PGWAKE_THEME", "nord")], false, false),
     ] {
         let mut screen = Screen::start(&[db.conninfo()], &env, WIDE);
-        screen.wait_for("listening");
+        screen.wait_for("pgwake listens");
         tour(&mut screen);
         screen.press("q");
         assert_eq!(screen.end().0, 0);
@@ -271,7 +271,7 @@ async fn no_color_disables_colours_and_the_c_locale_forces_ascii() {
 async fn an_idle_dashboard_never_clears_the_screen() {
     let db = migrated().await;
     let screen = Screen::start(&[db.conninfo()], &[], (80, 24));
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     let (began, before) = (Instant::now(), screen.raw().len());
     // A fixed sleep is right here: the test measures output per second.
     std::thread::sleep(Duration::from_secs(sized(2, 5)));
@@ -289,7 +289,7 @@ async fn the_mouse_is_captured_on_request_and_released_on_exit() {
                from generate_series(1, 9) as i";
     client.batch_execute(sql).await.unwrap();
     let mut screen = Screen::start(&["--mouse", db.conninfo()], &[], (80, 24));
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press("3");
     let text = screen.wait_for("Leases · 9 held");
     // Click the third row of the list, then copy its id.

@@ -111,7 +111,7 @@ async fn closing_the_dashboard_ends_its_commands_and_releases_their_jobs() {
         let env = [("D", scene.folder.to_str().unwrap())];
         let mut screen =
             Screen::start(&[scene.db.conninfo(), "--config", config.to_str().unwrap()], &env, WIDE);
-        screen.wait_for("● listening");
+        screen.wait_for("● pgwake listens");
         screen.press("w");
         screen.wait_for("Start a worker");
         screen.press("\r");
@@ -133,7 +133,7 @@ async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
     let config = format!("{PATIENT_WORKER}command = [\"sh\", \"{}\"]\n", script.display());
     fs::write(scene.folder.join("config.toml"), config).unwrap();
     let mut screen = scene.shell("\"$PGWAKE\" \"$CONN\" --config $D/config.toml; echo STOPPED; read x; fg");
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press("w");
     screen.wait_for("Start a worker");
     screen.press("\r");
@@ -146,7 +146,7 @@ async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
     let leased = "select count(*) from pgwake.jobs where status = 'running'";
     assert_eq!(scene.number(leased).await, 0, "a suspended process can't renew its lease");
     screen.press("\n");
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     screen.press("q");
     scene.until_left().await;
 }
@@ -167,7 +167,7 @@ async fn a_worker_whose_terminal_closes_stops_gracefully() {
 async fn a_background_worker_keeps_working_when_its_shell_is_closed() {
     let scene = Scene::new("background").await;
     let mut screen = scene.shell("work true & echo $! > $D/pid; read x");
-    screen.wait_for("listening");
+    screen.wait_for("pgwake listens");
     let pid = scene.file("pid", 1).await;
     screen.close();
     scene.assert_works_on().await;
@@ -179,7 +179,7 @@ async fn a_background_worker_keeps_working_when_its_shell_is_closed() {
 async fn a_terminal_paused_with_ctrl_s_does_not_block_jobs() {
     let scene = Scene::new("held").await;
     let mut screen = scene.shell("work true");
-    screen.wait_for("listening");
+    screen.wait_for("pgwake listens");
     screen.press("\u{13}");
     scene.assert_works_on().await;
     screen.press("\u{11}\u{3}");
@@ -217,7 +217,7 @@ async fn ctrl_z_on_a_worker_leaves_no_session_and_no_lease_behind() {
 async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
     let scene = Scene::new("nohup").await;
     let screen = scene.shell("trap '' HUP; work true & echo $! > $D/pid; read x");
-    screen.wait_for("listening");
+    screen.wait_for("pgwake listens");
     let pid = scene.file("pid", 1).await;
     signal("-HUP", &pid);
     scene.add(1).await;
@@ -229,7 +229,7 @@ async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
     scene.until_left().await;
 
     let mut screen = scene.shell("trap '' HUP; echo $$ > $D/pid; exec \"$PGWAKE\" \"$CONN\"");
-    screen.wait_for("● listening");
+    screen.wait_for("● pgwake listens");
     signal("-HUP", &scene.file("pid", 1).await);
     screen.press("3");
     screen.wait_for("attempts");

@@ -26,11 +26,6 @@ fn the_demo_opens_healthy_on_two_minutes_with_a_past_in_every_row() {
         let text = screen.wait(row, |text| text.lines().any(|line| line.contains(row) && is_filled(line)));
         assert!(text.contains("before pgwake started"), "{text}");
     }
-    screen.press("7");
-    let events = screen.wait_for("jobs: in the ");
-    let (_, past) = events.split_once("jobs: in the ").unwrap();
-    let minutes: u32 = past.split('m').next().unwrap().parse().unwrap();
-    assert!(minutes >= 10, "{events}");
     screen.press("f");
     screen.wait_for("the warehouse");
     screen.press("q");

@@ -37,7 +37,7 @@ fn no_panel_repeats_a_sentence_of_the_verdict() {
 fn the_title_of_the_leases_has_the_running_jobs() {
     let mut compared = 0;
     for frame in all_of("345") {
-        let title = frame.lines.iter().find(|line| line.starts_with("├ 3 Leases")).unwrap();
+        let title = frame.lines.iter().find(|line| line.starts_with("╭ 3 Leases")).unwrap();
         if let Some(held) =
             phrases(title).iter().find(|part| part.ends_with(" held")).filter(|_| frame.running.is_some())
         {

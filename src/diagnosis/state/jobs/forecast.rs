@@ -13,9 +13,9 @@ impl Facts<'_> {
     }
 }
 
-/// `empty in ~3m`. `None` unless the backlog shrinks.
+/// `empty in ~3m`. `None` unless the backlog was seen to shrink.
 pub(in crate::diagnosis) fn forecast(facts: Facts<'_>) -> Option<String> {
-    let seconds = empty_in_s(facts)?;
+    let seconds = empty_in_s(facts).filter(|_| is_decline_measured(facts))?;
     let ready = &facts.sample.counts.ready;
     let is_by_flow = ready.quality() != Quality::Exact;
     Some(match (ready.is_bound(), is_by_flow && facts.sample.flow.done.is_bound()) {
@@ -23,6 +23,11 @@ pub(in crate::diagnosis) fn forecast(facts: Facts<'_>) -> Option<String> {
         (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
         (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
     })
+}
+
+/// A guess may put off a page, but it's no ground for good news. Estimates are compared by the measured flow.
+fn is_decline_measured(facts: Facts<'_>) -> bool {
+    facts.trend.has_declined || facts.sample.counts.ready.quality() != Quality::Exact
 }
 
 /// By the last seconds, or by the last minutes. A few new jobs between two slow runs don't end that.
@@ -73,7 +78,7 @@ pub(in crate::diagnosis) fn direction(facts: Facts<'_>) -> Option<String> {
         return None;
     }
     if is_backlog_shrinking(facts) || facts.trend.has_shrunk && facts.standstill().is_none() {
-        return Some("shrinking".to_owned());
+        return Some(if is_decline_measured(facts) { "shrinking" } else { "trend unknown" }.to_owned());
     }
     let outflow = outflow(facts).filter(|_| !facts.sample.flow.done.is_bound());
     let by_rates =

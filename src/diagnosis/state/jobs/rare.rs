@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
+use crate::model::constants::SMALLEST_BACKLOG;
 use crate::model::{Quality, Sample};
 
 const MOST_IN_AN_HOUR: u64 = 60;
@@ -24,7 +25,10 @@ impl RareJobs {
         }
         // The table's past is read seldom, and a queue may have just begun to work.
         let lately = activity.attempts.value()?.all.last_minute;
-        let is_quiet = lately.failed == 0 && lately.succeeded <= 3;
+        let has_backlog = sample.counts.ready.value() >= Some(&SMALLEST_BACKLOG);
+        let is_busy =
+            sample.flow.done.current().is_some_and(|rate| *rate > if has_backlog { 0.0 } else { 1.0 });
+        let is_quiet = lately.failed == 0 && lately.succeeded <= 3 && !is_busy;
         let jobs = Self { in_last_hour, is_bound, last_success: last? };
         ((1..=MOST_IN_AN_HOUR).contains(&in_last_hour) && is_quiet).then_some(jobs)
     }

@@ -81,5 +81,7 @@ pub(in crate::diagnosis) fn unusual_pause(facts: Facts<'_>, waited: f64) -> Opti
 
 /// ` · usual pause 2.0s`. It's the time between two starts, and no job's wait.
 pub(in crate::diagnosis) fn about_usual_pause(facts: Facts<'_>) -> String {
-    facts.usual_pause().map_or_else(String::new, |pause| format!(" · usual pause {}", age(pause.max(1.0))))
+    facts
+        .usual_pause()
+        .map_or_else(String::new, |pause| format!(" · one usually starts within {}", age(pause.max(1.0))))
 }

@@ -69,7 +69,7 @@ fn last_end_s(table: LayoutSql<'_>, rows: &Rows) -> Option<f64> {
 
 fn why_unchecked(rows: &Rows, wanted: &[Transition]) -> Option<String> {
     if let Some(error) = &rows.trouble {
-        return Some(format!("the rows can't be compared ({})", error.details()));
+        return Some(format!("the rows can't be read ({})", error.details()));
     }
     let mut empty = Vec::new();
     for state in [JobState::Ready, JobState::Running, JobState::Done, JobState::Failed] {
@@ -77,7 +77,7 @@ fn why_unchecked(rows: &Rows, wanted: &[Transition]) -> Option<String> {
             empty.push(adjective(state));
         }
     }
-    (!empty.is_empty()).then(|| format!("no {} job was found to compare with", empty.join(" or ")))
+    (!empty.is_empty()).then(|| format!("it found no {} job", empty.join(" or ")))
 }
 
 /// A setting that was added to a profile.

@@ -379,7 +379,9 @@ impl<'a> Lanes<'a> {
                 1 => vec![spark(&ready, full).chars().map(|c| (c, Role::Spark)).collect()],
                 _ => (0..tall).rev().map(line).collect(),
             },
-            total: most.map_or_else(String::new, |most| format!("up to {}", count(most as u64))),
+            total: most
+                .filter(|most| *most > 0.0)
+                .map_or_else(String::new, |most| format!("up to {}", count(most as u64))),
         }
     }
 
@@ -447,7 +449,7 @@ fn legend_entry(ui: Ui<'_>, cell: Cell) -> (char, Role, &'static str) {
         Cell::Asleep if ui.theme.is_ascii() => ('z', Role::Dim, "asleep"),
         Cell::Asleep => ('─', Role::Border, "asleep"),
         Cell::Woken => ('◉', Role::Accent, "woken by NOTIFY"),
-        Cell::Debouncing => ('░', Role::Accent, "about to scan"),
+        Cell::Debouncing => ('░', Role::Accent, "about to claim"),
         Cell::Timer => ('◷', Role::Warn, "by its timer"),
         Cell::Working => ('▄', Role::Ok, "jobs held"),
         Cell::FoundNothing => ('○', Role::Text, "no job left"),

@@ -33,7 +33,7 @@ fn rows(ui: Ui<'_>, bar_cells: usize) -> Rows {
         waits.insert(&line.job_type, line.times.wait);
     }
     if waits.is_empty() {
-        return vec![vec![ui.piece("— no job was seen with both its due time and its start", Role::Dim)]];
+        return vec![vec![ui.piece("— the rows don't show yet how long each type waits", Role::Dim)]];
     }
     let longest_ms = waits.values().filter_map(|wait| wait.p95.or(wait.p50)).fold(1.0, f64::max);
     let cells = |ms: Option<f64>| (ms.unwrap_or(0.0) / longest_ms * bar_cells as f64).round() as usize;

@@ -11,7 +11,7 @@ const FEW_ROWS: u16 = 3;
 const FEW_DETAILS: u16 = 6;
 const DETAILS_FROM: u16 = 27;
 /// The place of its section.
-const WORKERS: usize = 0;
+const WORKERS: usize = 1;
 
 #[derive(Clone, Copy)]
 pub(super) struct Wants {

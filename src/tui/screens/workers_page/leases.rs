@@ -7,7 +7,7 @@ use super::{Place, Section, age_note, dim_lines};
 use crate::model::{Lease, RowLocks, Sample, Screen};
 use crate::text::{count, counted, fit};
 use crate::tui::paint::{self, Piece, shorten_middle};
-use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
+use crate::tui::state::lists::{ColumnName, LeaseColumn, List};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::figures::Axis;
@@ -97,7 +97,9 @@ fn title_notes(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     let mut pieces = Vec::new();
     let only = ui.app.only_holder();
     if let Some(worker) = only {
-        pieces.push(ui.piece(format!(" of {}", shorten_middle(&holder_title(worker), 32)), Role::Title));
+        pieces.push(
+            ui.piece(format!(" of {}", shorten_middle(&ui.app.holder_title(worker), 32)), Role::Title),
+        );
         pieces.push(ui.piece(format!(" · {} here · Esc shows all", count(filtered as u64)), Role::Dim));
     }
     pieces.extend(filter_title(ui, List::Leases));
@@ -141,7 +143,8 @@ fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
 fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>> {
     let now = sampled_at(ui);
     let mark = ui.app.lease_mark(lease);
-    let role = grid::marked_role(ui, mark, row_role(ui, Sample::shown_leases));
+    let role = row_role(ui, Sample::shown_leases);
+    let marked = grid::marked_role(ui, mark, role);
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
     let kind = ui.app.short_type(&lease.job_type, queue.filter(|_| w.of(LeaseColumn::Queue) > 0));
@@ -153,12 +156,14 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
     };
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
     w.row(|column, cells| match column {
-        LeaseColumn::Job => vec![ui.piece(grid::fit_id(&lease.id, &lease.job_type, cells), role)],
+        LeaseColumn::Job => vec![ui.piece(grid::fit_id(&lease.id, &lease.job_type, cells), marked)],
         LeaseColumn::Type => grid::text_cell(ui, &kind, cells, role),
         LeaseColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
-        LeaseColumn::Worker => grid::text_cell(ui, &holder_title(&lease.holder), cells, role),
+        LeaseColumn::Worker => grid::text_cell(ui, &ui.app.holder_title(&lease.holder), cells, role),
         LeaseColumn::Expiry => expiry(ui, lease.expires, mark),
-        LeaseColumn::Held => grid::right_cell(ui, &held, cells, role),
+        LeaseColumn::Held => {
+            grid::right_cell(ui, &held, cells, if lease.is_expired(now) { role } else { marked })
+        }
         LeaseColumn::Attempts => grid::right_cell(ui, &lease.runs_text(), cells, role),
         LeaseColumn::Backend => grid::right_cell(ui, &backend, cells, Role::Dim),
         LeaseColumn::Payload => vec![ui.piece(fit(ui.app.payload_of(&lease.id), cells), Role::Text)],

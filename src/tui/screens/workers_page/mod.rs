@@ -1,4 +1,4 @@
-//! Workers, leases and sessions as the sections of one frame, on the Overview's time axis. The selected row's details are below it.
+//! Leases, workers and sessions as the sections of one frame, on the Overview's time axis. The selected row's details are below it.
 
 mod budget;
 mod leases;
@@ -49,7 +49,7 @@ struct Place {
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let room = area.width.saturating_sub(FRAME);
     let graph_cells = graph_cells(ui, room);
-    let sections = [workers::section(ui), leases::section(ui, room), sessions::section(ui)];
+    let sections = [leases::section(ui, room), workers::section(ui), sessions::section(ui)];
     let budget = Budget::of(area.height, sections.each_ref().map(|it| it.wants(ui, room)));
     let frame = Rect { height: budget.frame_height().min(area.height), ..area };
     let inner = paint::draw_padded_panel(ui, buf, frame, &[], Role::Border);

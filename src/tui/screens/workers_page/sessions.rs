@@ -120,7 +120,7 @@ fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
 fn empty_text(sample: Option<&Sample>) -> &'static str {
     match sample.and_then(|s| s.evidence.hidden.value()) {
         Some(h) if h.sessions > 0 => "this role can't see all sessions, so one may block",
-        _ => "none blocks",
+        _ => "no session blocks another",
     }
 }
 

@@ -168,9 +168,8 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
         }
         None => grid::right_cell(ui, "0", cells, Role::Dim),
         Some(h) => {
-            let role = grid::marked_role(ui, ui.app.holder_mark(&line.name), Role::Text);
             let is_bound = ui.app.holds_by_lock();
-            grid::right_cell(ui, &Quality::of_list(is_bound).count(h.held), cells, role)
+            grid::right_cell(ui, &Quality::of_list(is_bound).count(h.held), cells, Role::Text)
         }
     }
 }
@@ -183,7 +182,8 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
         None => row_role(ui, |s| &s.workers),
     };
     let now = sampled_at(ui);
-    let mark = ui.app.holder_mark(&line.name);
+    // The state of a missing worker is its bad figure.
+    let mark = ui.app.holder_mark(&line.name).filter(|_| !line.status.is_missing());
     let longest = if line.holder.is_some() {
         held_text(line.holds_since, line.is_start_known, now)
     } else {
@@ -210,9 +210,10 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
             (WorkerColumn::Held, _) => held_cell(ui, line, cells),
             (WorkerColumn::Longest, _) => figure(&longest, grid::marked_role(ui, mark, role)),
             (WorkerColumn::LastClaim, _) => figure(&last_claim_text(ui, line), role),
-            (WorkerColumn::Expiry, _) => {
-                line.holder.as_ref().map_or_else(Vec::new, |h| expiry(ui, h.next_expiry, mark))
-            }
+            (WorkerColumn::Expiry, _) => line
+                .holder
+                .as_ref()
+                .map_or_else(Vec::new, |h| expiry(ui, h.next_expiry, ui.app.holder_mark(&line.name))),
             (WorkerColumn::Host, _) => grid::text_cell(ui, line.host().unwrap_or("—"), cells, Role::Dim),
             (WorkerColumn::Throttled, None) => grid::text_cell(ui, "—", cells, Role::Dim),
             (_, None) => figure("—", Role::Dim),

@@ -10,6 +10,7 @@ use super::table_view::{Next, TableView};
 use super::worker_stop;
 use crate::model::{DrainEvent, Embedded, Intent, Now, TableIntent, WriteNeed};
 use crate::tui::state::embedded_worker::note_start;
+use crate::tui::state::log::drains;
 use crate::tui::state::work_choices;
 use crate::tui::state::world::Awaited;
 use crate::tui::state::{App, notice, refuse};
@@ -120,6 +121,7 @@ fn return_from_table(app: &mut App) {
 }
 
 pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
+    drains::on_drain(&mut app.world, &event);
     match (event, &mut app.dialog) {
         (DrainEvent::Reviewed { queues, reviews }, Some(Dialog::Drain(view)))
             if view.stage == DrainStage::Reading && view.queues == queues =>

@@ -3,9 +3,7 @@
 use super::dialog::Dialog;
 use super::drain_steps::on_drain;
 use super::table_view::TableView;
-use crate::config::keys::Action;
 use crate::model::{Intent, Now, TableEvent, TableIntent};
-use crate::tui::state::log::events::Tone;
 use crate::tui::state::{App, notice, payloads, refuse};
 
 pub(in crate::tui::state) fn explain_table(app: &mut App, now: Now) -> Option<Intent> {
@@ -33,12 +31,6 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
     match (event, view) {
         (TableEvent::Offers(offers), view) => {
             view.into_iter().for_each(|view| view.offers.clone_from(&offers));
-            let is_first = app.world.offers.is_empty();
-            for offer in offers.iter().filter(|offer| is_first && offer.doubt.is_none()) {
-                let key = app.keys().key_text(Action::Table);
-                let text = format!("{} looks like a queue, too; {key} offers it", offer.table);
-                app.world.log.push(now, Tone::Info, text);
-            }
             app.world.offers = offers;
         }
         (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => {
@@ -70,7 +62,7 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
                 Some(view) => view.settled_as = Some(queue.clone()),
                 None => drop(app.dialog.take_if(|dialog| matches!(dialog, Dialog::Table(_)))),
             }
-            app.world.log.push(now, Tone::Action, format!("{queue}: saved its profile as {path}"));
+            app.world.log.add_own_action(now, &queue, &format!("profile saved as {path}"));
             notice(app, format!("saved as {path}"), now);
         }
         (TableEvent::Failed { why }, Some(view)) => {

@@ -21,10 +21,11 @@ impl FigureMarks {
     pub(crate) fn of(assessment: &Assessment) -> Self {
         let blamed = &assessment.blamed;
         let has_stuck = assessment.stuck_leases.counts.current().is_some_and(|leases| leases.stuck() > 0);
+        let is_any_blamed = blamed.stuck > Some(Level::Ok) && !blamed.leases.is_empty();
         Self {
             notify_queue: blamed.notify_queue,
             oldest: blamed.oldest,
-            leases: has_stuck.then(|| blamed.stuck.unwrap_or(Level::Ok)),
+            leases: (has_stuck || is_any_blamed).then(|| blamed.stuck.unwrap_or(Level::Ok)),
             claims: blamed.claims,
         }
     }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, Utc};
 
 use super::tracks::{Columns, KEPT_S};
-use crate::diagnosis::Assessment;
+use crate::diagnosis::{Assessment, Level};
 use crate::model::Sample;
 
 const MOST_SPANS: usize = 1_000;
@@ -17,6 +17,8 @@ pub(crate) struct LeaseSpan {
     pub job_type: String,
     from_s: f64,
     stuck_from_s: Option<f64>,
+    /// The worst of the problems that have blamed it.
+    level: Level,
     seen_at_s: f64,
 }
 
@@ -30,7 +32,8 @@ struct LeaseKey {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct HeldThen {
     pub leases: u32,
-    pub is_stuck: bool,
+    /// `None` unless one was stuck or blamed.
+    pub level: Option<Level>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -51,7 +54,9 @@ impl LeaseSpans {
         self.spans.retain(|_, span| at_s - span.seen_at_s < KEPT_S);
         let moment_s = |at: DateTime<Utc>| at_s - (sample.taken_at - at).as_seconds_f64();
         for lease in leases {
-            let stuck_from_s = assessment.stuck_since(&lease.id).map(moment_s);
+            let since = assessment.stuck_since(&lease.id);
+            let stuck_from_s = since.map(|since| moment_s(since.max(lease.since.unwrap_or(since))));
+            let level = assessment.blamed.stuck.filter(|_| since.is_some()).unwrap_or(Level::Ok);
             let Some(from_s) = lease.since.map(moment_s).or(stuck_from_s) else { continue };
             if from_s >= self.watched_from_s && stuck_from_s.is_none() {
                 continue;
@@ -59,11 +64,14 @@ impl LeaseSpans {
             let key = LeaseKey { id: lease.id.clone(), token: lease.token.clone() };
             if let Some(span) = self.spans.get_mut(&key) {
                 span.stuck_from_s = stuck_from_s;
+                span.level = span.level.max(level);
                 span.seen_at_s = at_s;
             } else if self.spans.len() < MOST_SPANS {
                 let (holder, job_type) = (lease.holder.clone(), lease.job_type.clone());
-                self.spans
-                    .insert(key, LeaseSpan { holder, job_type, from_s, stuck_from_s, seen_at_s: at_s });
+                self.spans.insert(
+                    key,
+                    LeaseSpan { holder, job_type, from_s, stuck_from_s, level, seen_at_s: at_s },
+                );
             }
         }
     }
@@ -81,7 +89,7 @@ impl LeaseSpans {
             }
             if let Some(from_s) = span.stuck_from_s {
                 for then in &mut all[columns.between(from_s, span.seen_at_s)] {
-                    then.is_stuck = true;
+                    then.level = then.level.max(Some(span.level));
                 }
             }
         }

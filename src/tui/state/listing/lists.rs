@@ -14,7 +14,6 @@ use super::tiles::{self, Tile};
 use super::type_list::shown_types;
 pub use super::type_list::{COUNTED, TypeLine, type_lines};
 pub use super::worker_list::WorkerLine;
-pub(crate) use super::worker_list::holder_title;
 use super::worker_list::worker_lines;
 use super::{empty_columns, marks, overview_rows};
 use crate::diagnosis::leases::counts::LeaseCounts;
@@ -127,7 +126,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             app.lists[at].arrange(app.sessions.iter(), all);
         }
         List::Tiles => tiles::arrange(&mut app.lists[at]),
-        List::Events => app.lists[at].arrange(world.log.newest(), |line| !line.is_repeat),
+        List::Events => app.lists[at].arrange(world.log.newest(), all),
         List::Problems => app.lists[at].arrange(app.problem_lines.iter(), all),
         List::Queues => app.lists[at].arrange(app.board.lines.iter(), all),
     }

@@ -73,7 +73,12 @@ impl App {
 
     fn mark_of_running(&self, id: &str) -> Option<Level> {
         let Marks { stuck, blamed, .. } = &self.marks;
-        (stuck.by_job.contains_key(id) || blamed.jobs.contains(id)).then(|| self.stuck_mark())
+        (stuck.by_job.contains_key(id) || blamed.leases.contains(id)).then(|| self.stuck_mark())
+    }
+
+    /// Whether a release of its type takes it.
+    pub(in crate::tui::state) fn is_stuck(&self, lease: &Lease) -> bool {
+        self.marks.stuck.by_job.contains_key(&lease.id) || self.marks.blamed.jobs.contains(&lease.id)
     }
 
     pub(crate) fn stuck_mark(&self) -> Level {
@@ -89,7 +94,8 @@ impl App {
 
     /// The mark of this worker's stuck leases.
     pub(crate) fn holder_mark(&self, name: &str) -> Option<Level> {
-        self.marks.stuck.by_holder.contains_key(name).then(|| self.stuck_mark())
+        let Marks { stuck, blamed, .. } = &self.marks;
+        (stuck.by_holder.contains_key(name) || blamed.holders.contains(name)).then(|| self.stuck_mark())
     }
 
     pub(crate) fn worker_mark(&self, name: &str) -> Option<Level> {

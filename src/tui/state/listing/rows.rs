@@ -231,7 +231,7 @@ impl Row for SessionLine {
 
 columns!(EventColumn of events::Line {
     Time => fixed("time", 8, false, 0).by(|line| number(line.wall.timestamp_millis() as f64)),
-    Event => growing("event", 20, 400, 0).by(|line| text(&line.text)),
+    Event => growing("event", 20, 400, 0).by(|line| text(line.on_screen())),
 });
 
 impl Row for events::Line {

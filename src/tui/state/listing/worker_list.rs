@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 
 use super::unrecorded::lacks_heartbeats;
+use crate::diagnosis::{Level, Problem, Story};
 use crate::model::{
     Holder, Lease, LibraryWorker, RosterEntry, Sample, WorkerEvidence, WorkerRow, WorkerStatus,
 };
@@ -48,8 +49,22 @@ fn is_listed_without_leases(
     worker.is_known_by_leases() || worker.silent_s(incident_since.unwrap_or(now)) <= limit_s + LISTED_FOR_S
 }
 
+/// Whether it left during a problem that's over, and so has nothing more to do with the queue.
+fn has_left_for_good(worker: &RosterEntry, solved: &[&Problem]) -> bool {
+    /// A worker that was blamed and lives on claims again before its problem is over, or just after.
+    const CLAIMS_WITHIN: TimeDelta = TimeDelta::minutes(1);
+    solved.iter().any(|row| {
+        let Some(until) = row.until else { return false };
+        if worker.status.is_missing() {
+            return worker.status.since <= Some(until);
+        }
+        let was_blamed = row.summary.workers().contains(&worker.name.as_str());
+        was_blamed && worker.is_known_by_leases() && worker.last_claim < Some(until - CLAIMS_WITHIN)
+    })
+}
+
 /// A worker's name. A profile's description of a holder is put so that nobody takes it for one.
-pub(crate) fn holder_title(holder: &str) -> String {
+fn holder_title(holder: &str) -> String {
     if Holder::is_name(holder) {
         return holder.to_owned();
     }
@@ -71,11 +86,19 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let oldest_leases = oldest_leases(sample);
     let incident_since =
         app.problem_lines.first().filter(|worst| !worst.is_quiet()).and_then(|worst| Some(worst.since?.at));
+    let is_open = |row: &Problem| row.level() > Level::Ok && row.finding.story() == Story::Flow;
+    let solved = match app.problem_lines.iter().any(is_open) {
+        true => Vec::new(),
+        false => Vec::from_iter(queue.problems.solved(sample.taken_at)),
+    };
     let mut lines = Vec::new();
     for worker in &queue.roster().workers {
         let name = worker.name.as_str();
         let holder = holders.get(name).copied();
-        if holder.is_none() && !is_listed_without_leases(worker, sample.taken_at, incident_since) {
+        if holder.is_none()
+            && (has_left_for_good(worker, &solved)
+                || !is_listed_without_leases(worker, sample.taken_at, incident_since))
+        {
             continue;
         }
         let oldest = oldest_leases.get(name);
@@ -86,7 +109,7 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
             of_library: worker.of_library().cloned(),
             holder: holder.cloned(),
             here: app.world().worker.name() == Some(name),
-            title: holder_title(name),
+            title: app.holder_title(name),
             holds_since: since.or(oldest.and_then(|lease| lease.known_start())),
             is_start_known: since.is_some() || oldest.is_some_and(|lease| lease.is_start_known()),
             last_claim: worker.last_claim,
@@ -154,6 +177,14 @@ impl WorkerLine {
 }
 
 impl App {
+    pub(crate) fn holder_title(&self, holder: &str) -> String {
+        if self.world().drain_names.contains(holder) {
+            "pgwake's drain".to_owned()
+        } else {
+            holder_title(holder)
+        }
+    }
+
     /// Whether the table doesn't say which worker runs a job.
     pub(crate) fn names_no_workers(&self) -> bool {
         self.queue()

@@ -1,5 +1,10 @@
-//! The event log.
+//! The entries of the Events screen. It has the kinds of [`events::Kind`], and no others. Logs and recordings keep every message.
 
+pub(super) mod drains;
 pub mod events;
+mod messages;
 pub(super) mod on_record;
-mod repeats;
+mod outages;
+pub(super) mod problems;
+mod unfinished;
+mod workers;

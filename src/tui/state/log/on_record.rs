@@ -1,109 +1,108 @@
-//! Logs what pgwake didn't see happen: the time before it started, workers that came and went, and other people's actions.
+//! The entries for what a sample or the audit tables show: workers, pauses, dropped jobs, and other people's actions.
 
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use super::events::{Kind, Log, Tone, moment};
+use crate::export::happenings::{describe_audited, describe_pause, of_last_hour, paused_jobs};
+use crate::model::{Audited, LastHour, Now, Pause, Sample};
+use crate::text::counted;
+use crate::tui::state::{App, World};
 
-use super::events::Tone;
-
-use crate::export::happenings::{
-    self, Happening, describe_audited, describe_past, describe_pause, paused_jobs,
-};
-use crate::model::{Audited, LastHour, Now, Pause, RosterChange, Sample};
-use crate::tui::state::App;
-
-/// Marks a line that was rebuilt from the tables.
-const FROM_TABLE: &str = " (before pgwake started)";
 /// An entry in this person's name is the echo of an action here if it arrives within this time.
 const ECHO: Duration = Duration::from_secs(20);
-/// The workers that show up in this time were there all along, or have started with the dashboard.
-const OPENING: Duration = Duration::from_secs(5);
-
-/// The moment of a time of the server, by this machine's clocks.
-fn moment(at: DateTime<Utc>, server_now: DateTime<Utc>, now: Now) -> Now {
-    let ago = (server_now - at).to_std().unwrap_or_default();
-    Now { mono: now.mono.saturating_sub(ago), wall: now.wall - ago }
-}
-
-fn log_all(
-    app: &mut App,
-    queue: &str,
-    all: Vec<Happening>,
-    note: &str,
-    server_now: DateTime<Utc>,
-    now: Now,
-) {
-    for Happening { at, is_bad, text } in all {
-        let tone = if is_bad { Tone::Warn } else { Tone::Info };
-        let line =
-            app.world.log.insert(moment(at, server_now, now), tone, format!("{queue}: {text}{note}"));
-        line.is_routine = !is_bad && (!note.is_empty() || line.at < OPENING);
-    }
-}
+/// An action may take several transactions.
+const ONE_ACTION: Duration = Duration::from_secs(60);
 
 pub(in crate::tui::state) fn on_last_hour(app: &mut App, hour: LastHour, now: Now) {
-    let LastHour { queue, rebuilt, reported } = hour;
-    if let Some(past) = &reported {
-        return app.world.queue_or_insert(&queue).row_history.add_reported(past, now);
+    if let Some(past) = &hour.reported {
+        return app.world.queue_or_insert(&hour.queue).row_history.add_reported(past, now);
     }
-    if let Some(text) = describe_past(&rebuilt) {
-        app.world.log.insert(now, Tone::Info, format!("{queue}: {text}")).is_routine = true;
+    if let Some(why) = hour.rebuilt.failure() {
+        app.world.log.add_trouble(
+            now,
+            Some(&hour.queue),
+            &format!("can't read the last hour from the table: {why}"),
+        );
     }
-    let read_at = rebuilt.at().unwrap_or(now.wall);
-    log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
-    app.world.add_last_hour(LastHour { queue, rebuilt, reported }, now.mono);
+    app.world.add_last_hour(hour, now.mono);
 }
 
 pub(in crate::tui::state) fn log_changes(
-    app: &mut App,
+    world: &mut World,
     before: Option<&Sample>,
     sample: &Sample,
     now: Now,
 ) {
-    let mut events = app.world.queue_or_insert(&sample.queue).roster().events.clone();
-    // The embedded worker's start has a line of its own.
-    events.retain(|event| {
-        event.change != RosterChange::Started || Some(event.worker.as_str()) != app.world.worker.name()
-    });
-    let new = happenings::of_workers(events, sample.taken_at);
-    let note = if before.is_some() { "" } else { FROM_TABLE };
-    log_all(app, &sample.queue, new, note, sample.taken_at, now);
-    log_pauses(app, before, sample, now);
+    let events = world.queue_or_insert(&sample.queue).roster().events.clone();
+    for event in of_last_hour(events, sample.taken_at) {
+        // A drain has entries of its own.
+        if !world.drain_names.contains(&event.worker) {
+            let when = moment(event.at, sample.taken_at, now);
+            world.log.add_worker(when, &sample.queue, event.change, &event.worker);
+        }
+    }
+    let known = before.map_or(&[][..], |sample| &sample.clients.reconnects);
+    for event in sample.clients.reconnects.iter().filter(|event| !known.contains(event)) {
+        world.log.add_reconnect(&sample.queue, event, sample.taken_at, now);
+    }
+    log_pauses(&mut world.log, before, sample, now);
+    log_dropped(&mut world.log, sample, now);
 }
 
-fn log_pauses(app: &mut App, before: Option<&Sample>, sample: &Sample, now: Now) {
+fn log_pauses(log: &mut Log, before: Option<&Sample>, sample: &Sample, now: Now) {
     let Some(is) = sample.pauses.current() else { return };
     let was = before.and_then(|before| before.pauses.value()).map_or(&[][..], Vec::as_slice);
     let lacks = |all: &[Pause], pause: &Pause| all.iter().all(|other| other.job_type != pause.job_type);
-    let is_echo = |app: &App, did: &str, pause: &Pause| {
-        app.world.log.has_own(&format!("{}: {} {did}", sample.queue, paused_jobs(pause)), ECHO, now)
+    let mut add = |when: Now, pause: &Pause, did: &str, text: String| {
+        let start = format!("{}: {} {did}", sample.queue, paused_jobs(pause));
+        let mut lately = log.lines.iter().rev().take_while(|line| line.at + ECHO >= now.mono);
+        if !lately.any(|line| line.kind == Kind::OwnAction && line.text.starts_with(&start)) {
+            log.add(when, Kind::OthersAction(start), Tone::Action, Some(&sample.queue)).say(text);
+        }
     };
     for pause in is.iter().filter(|pause| lacks(was, pause)) {
-        if !is_echo(app, "paused", pause) {
-            let note = if before.is_none() { FROM_TABLE } else { "" };
-            let text = format!("{}: {}{note}", sample.queue, describe_pause(pause));
-            app.world.log.insert_action(moment(pause.since, sample.taken_at, now), &sample.queue, text);
-        }
+        add(moment(pause.since, sample.taken_at, now), pause, "paused", describe_pause(pause));
     }
     for pause in was.iter().filter(|pause| lacks(is, pause)) {
-        if !is_echo(app, "resumed", pause) {
-            let text =
-                format!("{}: {} resumed; the table doesn't say by whom", sample.queue, paused_jobs(pause));
-            app.world.log.insert_action(now, &sample.queue, text);
-        }
+        add(
+            now,
+            pause,
+            "resumed",
+            format!("{} resumed; the table doesn't say by whom", paused_jobs(pause)),
+        );
     }
+}
+
+fn log_dropped(log: &mut Log, sample: &Sample, now: Now) {
+    const CAUSE: &str = "left the table without running, by a DELETE or a retention rule";
+    let Some(jobs) = sample.activity.pace.as_ref().and_then(|pace| pace.dropped) else { return };
+    let line = log.repeat(now, Kind::Trouble(CAUSE.to_owned()), Tone::Warn, Some(&sample.queue));
+    line.jobs += jobs;
+    // The counts and the ends aren't of the same instant, so only the first digits are known.
+    let step = 10_u64.pow(line.jobs.max(1).ilog10().saturating_sub(1));
+    line.say(format!("about {} {CAUSE}", counted((line.jobs + step / 2) / step * step, "waiting job")));
 }
 
 pub(in crate::tui::state) fn on_audited(app: &mut App, entries: &[Audited], now: Now) {
     app.world.has_audit |= !entries.iter().any(|entry| entry.is_local);
     let server_now = app.live_server_now(now);
-    let has_acted = app.world.log.last_acted.is_some_and(|at| now.mono <= at + ECHO);
+    let log = &mut app.world.log;
+    let has_acted = log.last_acted.is_some_and(|at| now.mono <= at + ECHO);
     for entry in entries {
         if has_acted && entry.operator == app.setup.operator && entry.reason == Audited::FROM_DASHBOARD {
             continue;
         }
-        let key = format!("{} {:?} {} {}", entry.queue, entry.action, entry.operator, entry.reason);
-        let text = |jobs| format!("{}: {}", entry.queue, describe_audited(entry, jobs));
-        app.world.log.insert_sum(moment(entry.at, server_now, now), &entry.queue, key, entry.jobs, text);
+        let when = moment(entry.at, server_now, now);
+        let kind = Kind::OthersAction(format!(
+            "{} {:?} {} {}",
+            entry.queue, entry.action, entry.operator, entry.reason
+        ));
+        let line =
+            match log.lines.iter().rposition(|line| line.kind == kind && line.is_near(when, ONE_ACTION)) {
+                Some(place) => &mut log.lines[place],
+                None => log.add(when, kind, Tone::Action, Some(&entry.queue)),
+            };
+        line.jobs += entry.jobs;
+        line.say(describe_audited(entry, line.jobs));
     }
 }

@@ -92,7 +92,7 @@ pub(super) fn draw(
             column.value = column.value.or(earlier);
         }
     }
-    let was_sick = match tile {
+    let by_rows = match tile {
         Tile::Leases => add_held_leases(ui, axis, &mut columns),
         Tile::Queue | Tile::Oldest => late_before_start(ui, axis),
         _ => Vec::new(),
@@ -106,7 +106,7 @@ pub(super) fn draw(
     for ((at, column), is_rebuilt) in (0..).zip(&columns).zip(is_rebuilt) {
         *is_rebuilt |= column.is_rebuilt;
         let style =
-            match alert_style(ui, axis, at, graph.mark, was_sick.get(usize::from(at)) == Some(&true)) {
+            match alert_style(ui, axis, at, graph.mark, by_rows.get(usize::from(at)).copied().flatten()) {
                 Some(style) => style,
                 None if column.value == Some(0.0) => ui.style(Role::Border),
                 None => dim(ui, Role::Spark),
@@ -117,22 +117,17 @@ pub(super) fn draw(
     values.iter().any(Option::is_some).then(|| (graph.label)(top))
 }
 
-/// The colour of a column in which a figure had an alert. Before pgwake judged it, that's a warning if the rows show it sick.
+/// The colour of a column in which a figure had an alert. `by_rows` is the level that the rows give that time.
 pub(super) fn alert_style(
     ui: Ui<'_>,
     axis: Axis,
     column: u16,
     mark: fn(FigureMarks) -> Option<Level>,
-    was_sick: bool,
+    by_rows: Option<Level>,
 ) -> Option<Style> {
     let queue = ui.app.queue().filter(|_| !ui.app.is_stale(ui.now))?;
-    let end = axis.end_of(column);
-    let level = match end.and_then(|end| mark(queue.mark_history.at(end))) {
-        Some(level) if level > Level::Ok => level,
-        _ if was_sick && end.is_none_or(|end| end < OPENING) => Level::Warn,
-        _ => return None,
-    };
-    Some(ui.style(Badge::of_mark(level).role))
+    let level = axis.end_of(column).and_then(|end| mark(queue.mark_history.at(end))).max(by_rows)?;
+    (level > Level::Ok).then(|| ui.style(Badge::of_mark(level).role))
 }
 
 /// For each column, what workers have reported of the time before the first sample.
@@ -141,8 +136,8 @@ fn earlier_claims(ui: Ui<'_>, axis: Axis) -> Vec<Option<f64>> {
     loads.into_iter().flatten().map(|load| Some(load?.usual.into())).collect()
 }
 
-/// Draws each lease back to its start. Returns whether one was stuck in each column.
-fn add_held_leases(ui: Ui<'_>, axis: Axis, columns: &mut [Column]) -> Vec<bool> {
+/// Draws each lease back to its start. Returns the level of those that were stuck or blamed in each column.
+fn add_held_leases(ui: Ui<'_>, axis: Axis, columns: &mut [Column]) -> Vec<Option<Level>> {
     let Some(queue) = ui.app.queue() else { return Vec::new() };
     let held = queue.row_history.leases.read(axis.columns(), |_| true);
     for ((at, column), then) in (0..).zip(columns).zip(&held) {
@@ -151,18 +146,21 @@ fn add_held_leases(ui: Ui<'_>, axis: Axis, columns: &mut [Column]) -> Vec<bool> 
             column.is_rebuilt |= axis.end_of(at).is_none();
         }
     }
-    held.iter().map(|then| then.is_stuck).collect()
+    held.iter().map(|then| then.level).collect()
 }
 
 /// The columns of the table's past in which a job was late, if the dashboard has opened on late jobs.
-fn late_before_start(ui: Ui<'_>, axis: Axis) -> Vec<bool> {
+fn late_before_start(ui: Ui<'_>, axis: Axis) -> Vec<Option<Level>> {
     let has_opened_late =
         ui.app.queue().is_some_and(|it| it.mark_history.at(OPENING).oldest > Some(Level::Ok));
     if !has_opened_late {
         return Vec::new();
     }
     let limit_s = ui.app.finding_facts(ui.now).map(|facts| facts.thresholds().oldest_ready_s);
-    axis.read(ui, Curve::OldestReady).iter().map(|then| then.is_rebuilt && then.value > limit_s).collect()
+    axis.read(ui, Curve::OldestReady)
+        .iter()
+        .map(|then| (then.is_rebuilt && then.value > limit_s).then_some(Level::Warn))
+        .collect()
 }
 
 /// Draws the jobs that succeeded, with the failed attempts on top.
@@ -176,9 +174,8 @@ fn draw_done(
     let (done, failed) = (axis.read(ui, Curve::Done), axis.read(ui, Curve::Failed));
     let mut totals = Vec::new();
     for ((done, failed), is_rebuilt) in done.iter().zip(&failed).zip(is_rebuilt) {
-        // Where the successes of a time aren't known, it has a bar only for its failures.
-        let failures = failed.value.filter(|failures| *failures > 0.0);
-        let total = done.value.map(|done| done + failures.unwrap_or(0.0)).or(failures);
+        // Failures alone would look as if no job had succeeded.
+        let total = done.value.map(|done| done + failed.value.unwrap_or(0.0));
         *is_rebuilt |= total.is_some() && (done.is_rebuilt || failed.is_rebuilt);
         totals.push(total);
     }

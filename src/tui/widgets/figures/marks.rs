@@ -12,7 +12,7 @@ use crate::tui::{Ui, paint};
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, row: Rect, axis: Axis) {
     let Some(queue) = ui.app.queue() else { return };
     let now = ui.app.shown_now(ui.now);
-    let lines = ui.app.world().log.story().rev();
+    let lines = ui.app.world().log.newest().rev();
     let mut lines: Vec<_> =
         lines.filter(|line| line.alert.is_some() || line.tone == Tone::Action).collect();
     lines.retain(|line| line.queue.as_ref().is_none_or(|name| *name == queue.name));

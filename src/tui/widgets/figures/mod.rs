@@ -57,6 +57,8 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
     let plot = Rect { x: text.right() + 1, width: inner.width.saturating_sub(text.width + 1), ..inner };
     let axis = Axis::new(ui, plot.width);
     let mut is_rebuilt = vec![false; plot.width.into()];
+    // The first scale stands in the same line, and covers them.
+    marks::draw(ui, buf, Rect { y: area.y, height: 1, ..plot }, axis);
 
     let mut y = inner.y;
     for (row, tile) in Tile::ALL.into_iter().enumerate() {
@@ -115,7 +117,6 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
             y += 1;
         }
     }
-    marks::draw(ui, buf, Rect { y: area.y, height: 1, ..plot }, axis);
     time_axis::draw(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..plot }, axis.span, &is_rebuilt);
     let below = |part: Rect| Rect { y, height: lines_below, ..part };
     Some(Picture { texts: below(text), graphs: below(plot), axis })

@@ -27,7 +27,7 @@ pub(super) fn draw_graph(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) -
     let top = scale(&percents).max(ui.app.setup().thresholds.queue_usage_warn * 100.0).clamp(1.0, 100.0);
     let mut bars = Vec::new();
     for (at, percent) in (0..).zip(percents) {
-        let style = match alert_style(ui, axis, at, |marks| marks.notify_queue, false) {
+        let style = match alert_style(ui, axis, at, |marks| marks.notify_queue, None) {
             Some(style) => style,
             None if percent == Some(0.0) => ui.style(Role::Border),
             None => dim(ui, Role::Spark),

@@ -7,6 +7,7 @@ use ratatui::style::Style;
 use super::axis::Axis;
 use super::graphs::{alert_style, dim};
 use super::lock_band;
+use crate::diagnosis::Level;
 use crate::model::{Rebuilt, Stretch, TypeStretch};
 use crate::tui::state::{Columns, HeldThen, Load, QueueState, Track, Tracks};
 use crate::tui::widgets::chart::{Bar, draw_bars};
@@ -44,20 +45,20 @@ pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) ->
     let loads = watched(&queue.row_history.holders, axis.columns(), subject);
     let held = queue.row_history.leases.read(axis.columns(), |span| subject.has(&span.holder));
     let jobs = Vec::from_iter(loads.iter().zip(&held).map(|(load, then)| running(*load, *then)));
-    let least_top = if held.iter().any(|then| then.is_stuck) { 1.0 } else { FEW_HELD };
+    let least_top = if held.iter().any(|then| then.level.is_some()) { 1.0 } else { FEW_HELD };
     let top = jobs.iter().flatten().copied().fold(least_top, f32::max);
     let mut bars = Vec::new();
     for (at, ((load, then), jobs)) in (0..).zip(loads.into_iter().zip(held).zip(jobs)) {
-        let was_stuck = then.is_stuck || load.is_some_and(|load| load.bad >= 0.5);
-        let style = stuck_style(ui, axis, at, was_stuck)
+        let level = then.level.max(load.filter(|load| load.bad >= 0.5).map(|_| Level::Ok));
+        let style = stuck_style(ui, axis, at, level)
             .unwrap_or_else(|| style_of(ui, jobs.unwrap_or(0.0), Role::Spark));
         bars.push(jobs.map(|jobs| Bar { share: f64::from(jobs / top), failed: 0.0, style }));
     }
     bars
 }
 
-fn stuck_style(ui: Ui<'_>, axis: Axis, column: u16, was_stuck: bool) -> Option<Style> {
-    if was_stuck { alert_style(ui, axis, column, |marks| marks.leases, true) } else { None }
+fn stuck_style(ui: Ui<'_>, axis: Axis, column: u16, level: Option<Level>) -> Option<Style> {
+    alert_style(ui, axis, column, |marks| marks.leases, Some(level?))
 }
 
 /// For a time that wasn't watched, it's the leases that have lasted since.
@@ -90,7 +91,7 @@ pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> V
     if !has_successes && matches!(subject, Subject::One(name) if ui.app.type_mark(name).is_some()) {
         let held = queue.row_history.leases.read(axis.columns(), |span| subject.has(&span.job_type));
         for (at, (bar, then)) in (0..).zip(bars.iter_mut().zip(held)) {
-            if let Some((bar, style)) = bar.as_mut().zip(stuck_style(ui, axis, at, then.is_stuck)) {
+            if let Some((bar, style)) = bar.as_mut().zip(stuck_style(ui, axis, at, then.level)) {
                 bar.style = style;
             }
         }
@@ -164,12 +165,17 @@ fn add_rebuilt(loads: &mut Loads, queue: &QueueState, columns: Columns, subject:
         let start_ago_s = read_at.as_secs_f64() - columns.from_s - at as f64 * columns.width_s;
         let first = ((start_ago_s - columns.width_s).max(0.0) / Stretch::SECONDS) as usize;
         let end = (start_ago_s.max(0.0) / Stretch::SECONDS).ceil() as usize;
-        *load = rebuilt(past, &ends, first..end.min(past.stretches.len()));
+        *load = rebuilt(past, &ends, first..end.min(past.stretches.len()), queue.row_history.has_successes);
     }
 }
 
-/// `None` if the rows of that time show neither all successes nor a failure.
-fn rebuilt(past: &Rebuilt, ends: &[&[TypeStretch]], stretches: std::ops::Range<usize>) -> Option<Load> {
+/// `None` if the rows of that time don't show all successes. Only a graph that has none may show the failures alone.
+fn rebuilt(
+    past: &Rebuilt,
+    ends: &[&[TypeStretch]],
+    stretches: std::ops::Range<usize>,
+    needs_successes: bool,
+) -> Option<Load> {
     let has_successes = past.stretches.get(stretches.clone())?.iter().any(|stretch| stretch.done.is_some());
     let seconds = stretches.len() as f32 * Stretch::SECONDS as f32;
     let mut load = Load::default();
@@ -180,5 +186,5 @@ fn rebuilt(past: &Rebuilt, ends: &[&[TypeStretch]], stretches: std::ops::Range<u
             load.bad += stretch.failed as f32 / seconds;
         }
     }
-    (has_successes || load.bad > 0.0).then_some(load)
+    (has_successes || load.bad > 0.0 && !needs_successes).then_some(load)
 }

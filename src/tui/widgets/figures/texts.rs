@@ -184,10 +184,26 @@ fn stuck_leases(ui: Ui<'_>, mark: Option<Level>) -> Text {
             Text::new([format!("{} stuck", reading.quality().count(leases.stuck()))], Role::Dim)
                 .marked(mark)
         }
+        Some(_) if mark.is_some() => blamed_leases(ui).marked(mark),
         Some(_) if reading.quality() != Quality::Exact => Text::new(["not all read"], Role::Dim),
         Some(leases) if leases.undated > 0 => Text::new(["ages unknown"], Role::Dim),
         Some(_) => Text::none(),
     }
+}
+
+/// None of them is stuck by a limit.
+fn blamed_leases(ui: Ui<'_>) -> Text {
+    let Some((sample, assessment)) = ui.app.sample().zip(ui.app.assessment(ui.now)) else {
+        return Text::none();
+    };
+    let leases = assessment.blamed.leases.len() as u64;
+    let jobs = sample.quality_of_leases().count(leases);
+    let wordings = match (sample.counts.ready.value(), leases) {
+        (Some(0), _) => [format!("{jobs} not finishing"), format!("{jobs} too long")],
+        (_, 1) => [format!("{jobs} blocks others"), format!("{jobs} in the way")],
+        _ => [format!("{jobs} block others"), format!("{jobs} in the way")],
+    };
+    Text::new(wordings, Role::Dim)
 }
 
 /// Jobs claimed per second. Once the samples stop, it's the last known rate.

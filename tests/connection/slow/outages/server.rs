@@ -52,7 +52,10 @@ async fn a_backend_crashes_and_takes_all_sessions_with_it() {
         support::wait_until("the server notices", support::DEADLINE, has_ended).await;
     };
     // The server recovers by itself, so only the event stays on the screen.
-    let outage = Outage { lasts: false, ..an("server crashed", |t| t.contains("listener lost")) };
+    let outage = Outage {
+        lasts: false,
+        ..an("server crashed", |t| t.contains("listener lost") || t.contains("pgwake lost the database"))
+    };
     stage.survives(outage, crash, async |_: &mut Stage| ()).await;
 }
 

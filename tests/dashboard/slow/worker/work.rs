@@ -315,7 +315,7 @@ async fn the_configuration_and_the_command_line_choose_other_queues() {
     for (options, queues) in cases {
         let args = [&[scene.db.conninfo(), "--config", &scene.config], options].concat();
         let mut screen = Screen::start(&args, &[], WIDE);
-        screen.wait_for("listening");
+        screen.wait_for("pgwake listens");
         screen.wait_for("primary");
         screen.press("w");
         let plural = if queues.contains(',') { "s" } else { "" };

@@ -284,5 +284,5 @@ async fn no_word_for_running_is_invented() {
         .replace("\n[states]\n", "\n[states]\nrunning = 'mine'\n");
     let (ran, rows) = own.drain(&own.profile(&named), "cat $PGWAKE_JOB_ROW_FILE >>$0");
     assert_eq!(rows.matches("\"mine\"").count(), 5, "{ran:?}");
-    assert!(ran.err.contains("Unchecked: no running job"), "{ran:?}");
+    assert!(ran.err.contains("a row of yours: it found no running job"), "{ran:?}");
 }

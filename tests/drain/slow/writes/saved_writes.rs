@@ -82,7 +82,10 @@ async fn a_check_that_calls_a_function_is_never_evaluated() {
                 alter domain tally add check (trap(value)) not valid; alter table tasks add check (trap(id)) not valid";
     let own = Own::new(&format!("{TASKS} {trap}")).await;
     let checked = own.run(&["profile", "check", &own.profile(PROFILE)]).out;
-    assert!(checked.contains("Unchecked: no done job") && !checked.contains("sprung"), "{checked}");
+    assert!(
+        checked.contains("a row of yours: it found no done job") && !checked.contains("sprung"),
+        "{checked}"
+    );
 }
 
 #[tokio::test]

@@ -292,8 +292,8 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
     screen.wait("the overview", |t| t.contains("Oldest ready") && t.contains("expired"));
     for (key, there) in [
         ("2", "Jobs by type"),
-        ("3", "├ 3 Leases"),
-        ("4", "╭ 4 Workers"),
+        ("3", "╭ 3 Leases"),
+        ("4", "├ 4 Workers"),
         ("5", "├ 5 Sessions"),
         ("6", "How long new jobs wait"),
         ("7", "╭ Events"),
@@ -302,11 +302,11 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
         screen.wait_for(there);
     }
     screen.press("3");
-    screen.wait("the lease", |t| t.contains("├ 3 Leases") && t.contains("│ ▶"));
+    screen.wait("the lease", |t| t.contains("╭ 3 Leases") && t.contains("│ ▶"));
     screen.press("r");
     screen.wait("the preview", |t| t.contains("Release job") && t.contains("Enter confirm"));
     screen.press("\u{1b}");
-    screen.wait("the list without the dialog", |t| t.contains("├ 3 Leases") && !t.contains("Release job"));
+    screen.wait("the list without the dialog", |t| t.contains("╭ 3 Leases") && !t.contains("Release job"));
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     screen.wait_given_back();

@@ -24,8 +24,8 @@ pub async fn tour(db: &Db, role: &str, profile: &str, findings: &mut Findings) {
     screen.wait("the payload", |t| t.contains("v hide the payload") && !t.contains("loading …"));
     screen.press(&ESC.repeat(3));
     for (key, title) in [
-        ("3", "├ 3 Leases"),
-        ("4", "╭ 4 Workers"),
+        ("3", "╭ 3 Leases"),
+        ("4", "├ 4 Workers"),
         ("5", "├ 5 Sessions"),
         ("6", "How long new jobs wait"),
         ("7", "╭ Events"),

@@ -69,7 +69,6 @@ async fn the_dashboard_follows_a_queue_that_a_second_schema_renames() {
     screen.press("7");
     sql(&client, &format!("create schema a; set search_path = a; {}", fixture("river"))).await;
     screen.wait("the same table", |t| top(t).contains("river:public  queue 2 of 2"));
-    screen.wait_for("river is now called river:public");
     sql(&client, "drop schema a cascade").await;
     screen.wait("one queue again", |t| top(t).contains(" river ") && !top(t).contains(" of 2"));
     let ends_fresh = |text: &str| {
@@ -82,6 +81,5 @@ async fn the_dashboard_follows_a_queue_that_a_second_schema_renames() {
     let mut replayed = Screen::start(&["replay", file], &[], (160, 40));
     replayed.wait_for("7 Events");
     replayed.press("7");
-    replayed.wait_for("river is now called river:public");
     replayed.wait("the end of the recording", ends_fresh);
 }

@@ -1,7 +1,8 @@
 //! Tries the hints for a search that has found nothing, and words the first that holds.
 
 use super::SearchLimits;
-use crate::model::JobMatch;
+use crate::model::jobs::search_terms::{SearchTerms, split_words};
+use crate::model::{JobMatch, JobState, Quality};
 use crate::postgres::Session;
 use crate::queue::Queue;
 use crate::queue::observe::jobs::search_hints::{Hint, candidates};
@@ -9,6 +10,8 @@ use crate::text::clean;
 
 /// A hint isn't worth reading a large table again. One whose jobs are further back is left out.
 const ROWS: u64 = 50_000;
+/// Of each state.
+const COUNTED: usize = 1_000;
 
 impl Queue {
     /// A sentence for each of the `fields` that payloads don't seem to have.
@@ -34,7 +37,30 @@ impl Queue {
     }
 
     pub(super) async fn hint_for(&self, session: &Session, asked: &JobMatch) -> Option<String> {
+        if let Some(hint) = Box::pin(self.about_retries(session, asked)).await {
+            return Some(hint);
+        }
         self.first_that_holds(session, asked, candidates(asked)).await
+    }
+
+    /// A job that will be tried again has failed, too, but isn't in that state.
+    async fn about_retries(&self, session: &Session, asked: &JobMatch) -> Option<String> {
+        asked.state.filter(|state| *state == JobState::Failed)?;
+        let mut words = split_words(asked.find.as_deref().unwrap_or_default());
+        words.retain(|word| SearchTerms::parse(word).states.is_empty());
+        words.insert(0, "retrying");
+        let text = words.join(" ");
+        let only = JobMatch { find: Some(text.clone()), state: None, ..asked.clone() };
+        let limits =
+            SearchLimits { rows: ROWS, counts_unjudged: false, ..SearchLimits::whole_table(COUNTED) };
+        let mut search = self.search(session, &only, limits).await.ok()?;
+        while !search.is_over() {
+            search.read_on(session).await;
+        }
+        let (jobs, progress) = (search.jobs().len() as u64, search.progress());
+        let number = Quality::of_list(progress.is_cut || progress.share.is_some()).counted(jobs, "job");
+        let (wait, them) = if jobs == 1 { ("waits", "it") } else { ("wait", "them") };
+        (jobs > 0).then(|| clean(&format!("{number} {wait} for a retry; to list {them}, try: {text}")))
     }
 
     async fn first_that_holds(

@@ -50,7 +50,7 @@ pub(crate) struct SearchLimits {
     pub counts_unjudged: bool,
     /// Whether to try other searches if this one finds nothing.
     pub gives_hints: bool,
-    /// Whether it runs every few seconds, so that even a small table isn't read whole.
+    /// Whether it runs every few seconds, and wants the newest rows. Even a small table isn't read whole then.
     pub is_repeated: bool,
 }
 
@@ -152,7 +152,14 @@ impl Queue {
             }
             // A row that changes may move to a slice that has been read.
             let may_move = !slicer.keeps_rows() && state != JobState::Done;
-            if indexed.contains(&state) || may_move { &mut at_once } else { &mut sliced }.push(state);
+            // An index has the waiting jobs with the oldest first.
+            let wants_newest = limits.is_repeated && matches!(state, JobState::Ready | JobState::Scheduled);
+            if (indexed.contains(&state) || may_move) && !wants_newest {
+                &mut at_once
+            } else {
+                &mut sliced
+            }
+            .push(state);
         }
         let mut found = Hits::default();
         found.sums = limits.has_sums.then(Sums::default);
