@@ -90,8 +90,11 @@ impl QueueError {
         let Self::Pg(error) = &self else { return self };
         let is_misfit = error.is_misfit() && Obstacle::of(&self) == Obstacle::Misfit;
         let Some(releases) = fitting_releases(profile).filter(|_| is_misfit) else { return self };
-        let problem =
-            Problem::OtherRelease { table: profile.typed_table(), error: error.details(), releases };
+        let problem = Problem::OtherRelease {
+            table: profile.typed_table(),
+            error: error.details(),
+            releases: releases.into(),
+        };
         Self::Problem { queue: profile.name.clone(), problem }
     }
 
@@ -135,7 +138,7 @@ pub enum Problem {
         /// Those that it has.
         columns: String,
         /// For a library's table, "; " and the releases that fit.
-        releases: String,
+        releases: Box<str>,
     },
     /// The server refuses the statements of a library's profile.
     #[error(
@@ -147,7 +150,7 @@ pub enum Problem {
         /// The server's answer.
         error: ErrorDetails,
         /// Names the releases that fit.
-        releases: String,
+        releases: Box<str>,
     },
     /// The role may not read the table.
     #[error(
@@ -240,7 +243,12 @@ impl Table {
         } else if !missing.is_empty() {
             let columns = self.shape.columns.iter().map(|c| clean(&c.name)).collect::<Vec<_>>().join(", ");
             let releases = fitting_releases(profile).map(|text| format!("; {text}")).unwrap_or_default();
-            Some(Problem::NoColumn { table, missing: missing.join(", "), columns, releases })
+            Some(Problem::NoColumn {
+                table,
+                missing: missing.join(", "),
+                columns,
+                releases: releases.into(),
+            })
         } else if !may_read {
             Some(Problem::NoGrant { role, table, schema })
         } else {

@@ -121,7 +121,7 @@ impl<'a> WorkTable<'a> {
     }
 
     pub fn relation(self) -> String {
-        qualified(self.schema, &self.table)
+        qualified(self.schema, self.table)
     }
 
     pub fn t(self, column: &str) -> String {
