@@ -20,9 +20,10 @@ const STEPS: &[Step] = &[
     step(73, 82, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
     step(88, 97, "1", "The alarm names that session. The queue stands still, and its jobs age."),
     step(97, 105, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
-    step(105, 115, "5K", "K ends it. pgwake says what will happen, and asks first."),
+    step(105, 114, "5K", "K ends it. pgwake says what will happen, and asks first."),
     step(126, 134, "1", "The session is gone, and jobs get done again."),
-    step(134, 142, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
+    step(135, 141, "6", "6 shows each NOTIFY. It only wakes the workers, and they claim from the table."),
+    step(141, 144, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
 ];
 
 pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {

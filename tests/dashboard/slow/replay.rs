@@ -266,6 +266,7 @@ fn the_tour_fixes_an_incident_without_a_server() {
     step_to(&mut screen, "K ends it.", "Type 10096 to confirm");
     screen.press("\x1b");
     screen.wait("the popup closes", |t| t.contains("K ends it.") && !t.contains("Type 10096 to confirm"));
+    step_to(&mut screen, "It only wakes the workers", "woken by NOTIFY");
     step_to(&mut screen, "Fixed. q quits.", "healthy");
     screen.press(" +++");
     screen.wait_for(" ended ");
