@@ -47,6 +47,21 @@ fn it_has_a_row_once_it_has_been_in_use_on_the_axis() {
 }
 
 #[test]
+fn its_row_has_the_limit_as_it_was_set() {
+    for (share, limit) in [(0.005, "limit 0.5%"), (0.07, "limit 7%")] {
+        let mut setup = setup();
+        setup.thresholds.queue_usage_warn = share;
+        let mut app = connected(setup);
+        for second in END - 3..=END {
+            let mut s = quiet(second);
+            s.vitals.queue_usage = Reading::exact(0.05, s.taken_at);
+            send(&mut app, second as f64, Message::Sample(Box::new(s)));
+        }
+        assert_shows(&app, (120, 36), &[limit]);
+    }
+}
+
+#[test]
 fn several_sessions_that_fit_are_all_named_and_none_is_selected() {
     for share in [0.05, 0.4] {
         let mut app = filled(&[share; 3], &[in_transaction(11, 900.0), in_transaction(22, 300.0)]);

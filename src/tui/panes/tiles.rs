@@ -9,7 +9,7 @@ use crate::text::{age, ago, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
 use crate::tui::widgets::figures::{claimed, named_holders, paused_jobs};
-use crate::tui::widgets::reading::{format_count, format_reading, whole_seconds};
+use crate::tui::widgets::reading::{format_count, format_reading, percent_limit, whole_seconds};
 use crate::tui::widgets::rows::push_field;
 
 const MOST_LISTED: usize = 20;
@@ -89,10 +89,8 @@ fn queue(page: &mut Page<'_>, facts: Facts<'_>) {
     if let paused @ 1.. = paused_jobs(page.ui) {
         page.fields([("paused", count(paused))]);
     }
-    let limit = facts.limits.queue_usage_warn * 100.0;
-    figure(page, "NOTIFY", &vitals.queue_usage, |share| {
-        format!("{} full (limit {limit:.0}%)", percent(*share))
-    });
+    let limit = percent_limit(facts.limits.queue_usage_warn);
+    figure(page, "NOTIFY", &vitals.queue_usage, |share| format!("{} full ({limit})", percent(*share)));
     explain(
         page,
         "All databases share the server's NOTIFY queue. When it's full, commits that notify fail.",

@@ -17,6 +17,11 @@ pub(in crate::tui) fn whole_seconds(seconds: f64) -> String {
     }
 }
 
+/// `limit 10%`, or `limit 0.5%`.
+pub(in crate::tui) fn percent_limit(share: f64) -> String {
+    format!("limit {}%", (share * 1e6).round() / 1e4)
+}
+
 pub(in crate::tui) struct ReadingText {
     /// The value with its quality marker (`≥`, `~`), or `—`.
     pub value: String,

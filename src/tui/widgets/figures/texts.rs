@@ -7,7 +7,7 @@ use crate::text::{ago, count, percent, rate, width};
 use crate::tui::paint::Badge;
 use crate::tui::state::{FigureMarks, Tile};
 use crate::tui::widgets::reading::{
-    format_count, format_reading, how_old, is_earlier, whole_seconds, why_old, with_quality,
+    format_count, format_reading, how_old, is_earlier, percent_limit, whole_seconds, why_old, with_quality,
 };
 use crate::tui::{Role, Ui};
 
@@ -119,7 +119,7 @@ pub(super) fn notify_queue(ui: Ui<'_>) -> Texts {
     let Some(share) = usage.value() else { return Texts::unknown() };
     let mark = assessment.blamed.notify_queue.filter(|_| !ui.app.is_stale(ui.now));
     let figure = Text::new([percent(*share)], Role::Text).marked(mark);
-    let limit = format!("limit {:.0}%", facts.limits.queue_usage_warn * 100.0);
+    let limit = percent_limit(facts.limits.queue_usage_warn);
     Texts { figure, note: Text::new([limit], Role::Dim) }.dated(ui, usage)
 }
 
