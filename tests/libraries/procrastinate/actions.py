@@ -79,6 +79,8 @@ async def releases(call):
     locking = await stalled(lock="account")
     behind = await waiting(lock="account")
     taken = await displaced(await stalled(queueing_lock="taken"), "taken")
+    # From 3.12, the library ends such a job as failed. Before, it raises an error.
+    is_refused = call == "retry_v1" or tuple(map(int, procrastinate.__version__.split(".")[:2])) < (3, 12)
     return [
         release("named queue", await stalled(queue="mail"), 1, wakes=wakes("mail")),
         release("it fails until no attempt is left", await stalled(fail), 2),
@@ -86,7 +88,7 @@ async def releases(call):
         release("its worker's row is gone", orphan, 1),
         release("it holds a lock", locking, 1, others={behind: 1}),
         release("its queueing lock is free", await stalled(queueing_lock="free"), 1),
-        release("its queueing lock is taken", taken, 0, code=1, says="queueing lock"),
+        release("its queueing lock is taken", taken, 0, code=int(is_refused), says="queueing lock"),
         release("abort requested", await aborting(), 0, says="abort"),
     ]
 
