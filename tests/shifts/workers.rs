@@ -26,7 +26,7 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
     shift.screen.press("7");
     let are_events_right = |frame: &Frame| {
         let has_event = |name: &str, by_session: &str, by_row: &str| {
-            frame.text.lines().any(|line| {
+            entries(frame).iter().any(|line| {
                 line.contains(&format!("{name} on ")) && line.contains(by_session)
                     || [' ', ','].iter().any(|end| line.contains(&format!("worker {name}{end}")))
                         && line.contains(by_row)
@@ -42,6 +42,21 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
 
     shift.screen.press("1");
     shift.until_shown("│ Reconnects").await;
+}
+
+/// The entries of the list of events. A long one goes on in lines without a time.
+fn entries(frame: &Frame) -> Vec<String> {
+    let mut entries: Vec<String> = Vec::new();
+    for line in frame.text.lines() {
+        let Some(cell) = line.strip_prefix('│').and_then(|rest| rest.split('│').next()) else {
+            continue;
+        };
+        match entries.last_mut() {
+            Some(entry) if cell.starts_with("     ") => *entry += &format!(" {}", cell.trim()),
+            _ => entries.push(cell.trim().to_owned()),
+        }
+    }
+    entries
 }
 
 fn row_of<'a>(frame: &'a Frame, name: &str) -> Option<&'a str> {

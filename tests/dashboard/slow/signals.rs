@@ -167,7 +167,7 @@ async fn a_worker_whose_terminal_closes_stops_gracefully() {
 async fn a_background_worker_keeps_working_when_its_shell_is_closed() {
     let scene = Scene::new("background").await;
     let mut screen = scene.shell("work true & echo $! > $D/pid; read x");
-    screen.wait_for("pgwake listens");
+    screen.wait_for("listening");
     let pid = scene.file("pid", 1).await;
     screen.close();
     scene.assert_works_on().await;
@@ -179,7 +179,7 @@ async fn a_background_worker_keeps_working_when_its_shell_is_closed() {
 async fn a_terminal_paused_with_ctrl_s_does_not_block_jobs() {
     let scene = Scene::new("held").await;
     let mut screen = scene.shell("work true");
-    screen.wait_for("pgwake listens");
+    screen.wait_for("listening");
     screen.press("\u{13}");
     scene.assert_works_on().await;
     screen.press("\u{11}\u{3}");
@@ -217,7 +217,7 @@ async fn ctrl_z_on_a_worker_leaves_no_session_and_no_lease_behind() {
 async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
     let scene = Scene::new("nohup").await;
     let screen = scene.shell("trap '' HUP; work true & echo $! > $D/pid; read x");
-    screen.wait_for("pgwake listens");
+    screen.wait_for("listening");
     let pid = scene.file("pid", 1).await;
     signal("-HUP", &pid);
     scene.add(1).await;

@@ -190,7 +190,7 @@ async fn listener_has_a_long_transaction(desk: &mut Desk) {
     desk.until_verdict("✔ healthy").await;
 }
 
-async fn relays_hang(desk: &Desk) {
+async fn relays_hang(desk: &mut Desk) {
     desk.until("the relays", |text| {
         ["not recorded", "relay-a on ", "relay-b on "].iter().all(|row| text.contains(row))
     })
@@ -199,7 +199,10 @@ async fn relays_hang(desk: &Desk) {
     desk.until_verdict("restart the workers").await;
     desk.run("update match_outbox set locked_until = now() - interval '1 s' where status = 'PROCESSING'")
         .await;
-    desk.until_shown("expired lease").await;
+    desk.screen.press("3");
+    desk.until("both leases have expired", |text| text.matches(" expired ").count() >= 2).await;
+    desk.screen.press("1");
+    desk.until_shown("│ Reconnects").await;
     let shown = desk.until_verdict("restart the workers").await;
     assert!(!shown.contains("stay expired") && !shown.contains("release"), "{shown}");
     let late = desk.late_look().await;
@@ -244,7 +247,7 @@ async fn jobs_and_an_outbox_in_one_database() {
     std::fs::write(&config, patient_config(LIMITS)).unwrap();
     let arguments = ["-d", db.conninfo(), "--config", config.to_str().unwrap()].map(str::to_owned);
     let mut jobs = Desk::open("jobs", &shop, &arguments).await;
-    let outbox = Desk::open("match_outbox", &shop, &arguments).await;
+    let mut outbox = Desk::open("match_outbox", &shop, &arguments).await;
 
     let of_jobs = async {
         listener_goes_and_comes_back(&mut jobs).await;
@@ -252,7 +255,7 @@ async fn jobs_and_an_outbox_in_one_database() {
         listener_is_cut(&jobs).await;
     };
     let of_outbox = async {
-        relays_hang(&outbox).await;
+        relays_hang(&mut outbox).await;
         relay_is_killed(&outbox).await;
     };
     tokio::join!(of_jobs, of_outbox);
