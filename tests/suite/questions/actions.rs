@@ -79,7 +79,8 @@ async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Chang
     let ran = exam.table.run(&command);
     // Their rows have only the time of the claim.
     let is_limit_assumed = matches!(exam.table.built_in, Some("laravel" | "river"));
-    if change != Change::ReleaseExpired || !is_limit_assumed {
+    // Each request is made twice, and the second finds no lease.
+    if change != Change::ReleaseExpired || !is_limit_assumed || ran.out.contains("nothing to release") {
         return ran;
     }
     // Even then, no lease that's within its limit may go.
