@@ -232,7 +232,7 @@ async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
     screen.wait_for("● pgwake listens");
     signal("-HUP", &scene.file("pid", 1).await);
     screen.press("3");
-    screen.wait_for("attempts");
+    screen.wait_for("╭ 3 Leases");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
 }
