@@ -6,7 +6,7 @@ use crate::model::{JobMatch, JobState, Quality};
 use crate::postgres::Session;
 use crate::queue::Queue;
 use crate::queue::observe::jobs::search_hints::{Hint, candidates};
-use crate::text::clean;
+use crate::text::{clean, counted};
 
 /// A hint isn't worth reading a large table again. One whose jobs are further back is left out.
 const ROWS: u64 = 50_000;
@@ -58,7 +58,8 @@ impl Queue {
             search.read_on(session).await;
         }
         let (jobs, progress) = (search.jobs().len() as u64, search.progress());
-        let number = Quality::of_list(progress.is_cut || progress.share.is_some()).counted(jobs, "job");
+        let mark = Quality::of_list(progress.is_cut || progress.share.is_some()).mark();
+        let number = format!("{mark}{}", counted(jobs, "job"));
         let (wait, them) = if jobs == 1 { ("waits", "it") } else { ("wait", "them") };
         (jobs > 0).then(|| clean(&format!("{number} {wait} for a retry; to list {them}, try: {text}")))
     }
