@@ -116,8 +116,9 @@ impl<'a> Events<'a> {
             Some(None) => {}
             None => {
                 self.has_ended = true;
-                if let Some(((mono_ms, wall), damage)) =
-                    self.last.zip(self.damage()).filter(|_| self.ends_with_note)
+                if self.ends_with_note
+                    && let Some((mono_ms, wall)) = self.last
+                    && let Some(damage) = self.damage()
                 {
                     let text = format!("the recording ends here, because the file is damaged: {damage}");
                     self.completion.push(Stamped {

@@ -157,8 +157,9 @@ impl TableGuide {
         let queue = open.first().ok_or_else(|| Failure::failed("the table is gone"))?;
         let profile = queue.profile();
         // Read the table again, because it may have new words. Its answers are in the profile.
-        let draft = Draft::of_queue(&session, queue).await?.filter(|_| profile.schema != "pgwake");
-        if let Some(mut draft) = draft {
+        if profile.schema != "pgwake"
+            && let Some(mut draft) = Draft::of_queue(&session, queue).await?
+        {
             self.draft(&name).into_iter().for_each(|earlier| draft.keep_reasons(earlier));
             self.keep(&name, name.clone(), draft);
         }

@@ -79,12 +79,13 @@ impl Lookup {
     fn describe_unread(&self, watch: Option<&Watch>) -> Vec<String> {
         let mut lines = Vec::new();
         for (queue, trouble) in &self.unread {
-            let sample = watch.and_then(|watch| watch.newest().find(|sample| sample.queue == *queue));
-            let why = match watch.zip(sample).filter(|_| is_wait(trouble)) {
-                Some((watch, sample)) => {
-                    explain_unread(&trouble.to_string(), &watch.assessment(sample).verdicts).text
-                }
-                None => format!("it can't be read: {trouble}"),
+            let why = if is_wait(trouble)
+                && let Some(watch) = watch
+                && let Some(sample) = watch.newest().find(|sample| sample.queue == *queue)
+            {
+                explain_unread(&trouble.to_string(), &watch.assessment(sample).verdicts).text
+            } else {
+                format!("it can't be read: {trouble}")
             };
             lines.push(format!("{queue}: {why}"));
         }
@@ -121,7 +122,8 @@ pub(super) async fn show(
         print_warnings(&left_out);
     }
     let unread = lookup.describe_unread(watch.as_ref());
-    let (mut texts, mut values) = (Vec::new(), Vec::new());
+    let mut texts = Vec::new();
+    let mut values = Vec::new();
     for Found { detail, job, why } in lookup.found {
         let Some(why) = watch.as_ref().and_then(|watch| judge(watch, &detail.queue, &job)).or(why) else {
             continue;
@@ -156,13 +158,14 @@ fn judge(watch: &Watch, queue: &str, job: &JobFacts) -> Option<Why> {
 }
 
 async fn describe_absence(reader: &SlowSampler, wanted: &str, lacks: &str) -> Shown {
-    let (mut is_hidden, mut types) = (false, Vec::new());
+    let mut is_hidden = false;
+    let mut types = Vec::new();
     if let Some((session, queues)) = reader.opened() {
         let may_be_type = wanted.parse::<u64>().is_err();
         for batch in queues.chunks(BATCH) {
             let hidden = join_all(batch.iter().map(|queue| queue.may_hide_rows(session)));
-            let of_queues =
-                join_all(batch.iter().filter(|_| may_be_type).map(|queue| read_types(session, queue)));
+            let with_types = if may_be_type { batch } else { &[] };
+            let of_queues = join_all(with_types.iter().map(|queue| read_types(session, queue)));
             let (hidden, of_queues) = join!(hidden, of_queues);
             is_hidden |= hidden.iter().any(|may_hide| matches!(may_hide, Ok(true)));
             types.extend(of_queues.into_iter().flatten());

@@ -31,7 +31,10 @@ impl Channels {
         finder: &ChannelFinder,
     ) -> Result<Self, Error> {
         let stated = Self { main: profile.channel.clone(), ..Self::default() };
-        let Some(shape) = shape.filter(|_| profile.seeks_channel()) else { return Ok(stated) };
+        if !profile.seeks_channel() {
+            return Ok(stated);
+        }
+        let Some(shape) = shape else { return Ok(stated) };
         Ok(match Box::pin(finder.find(session, shape, profile.earlier_channel.clone())).await? {
             Channel::Found { name, why } => Self {
                 others: Vec::from_iter(stated.main.filter(|default| *default != name)),

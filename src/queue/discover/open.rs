@@ -88,8 +88,10 @@ impl QueueError {
     /// If the server refuses a built-in profile's SQL, the table is probably of another release.
     fn naming_releases(self, profile: &Profile) -> Self {
         let Self::Pg(error) = &self else { return self };
-        let is_misfit = error.is_misfit() && Obstacle::of(&self) == Obstacle::Misfit;
-        let Some(releases) = fitting_releases(profile).filter(|_| is_misfit) else { return self };
+        if !error.is_misfit() || Obstacle::of(&self) != Obstacle::Misfit {
+            return self;
+        }
+        let Some(releases) = fitting_releases(profile) else { return self };
         let problem = Problem::OtherRelease {
             table: profile.typed_table(),
             error: error.details(),

@@ -142,7 +142,10 @@ pub(crate) async fn unsupported_releases(session: &Session) -> Result<Vec<Unsupp
 
 /// Names the releases that the built-in profiles of this library fit. `None` for a profile of one's own.
 pub(super) fn fitting_releases(profile: &Profile) -> Option<String> {
-    let library = profile.library().filter(|_| profile.is_builtin())?;
+    if !profile.is_builtin() {
+        return None;
+    }
+    let library = profile.library()?;
     Some(match RANGES.iter().find(|range| range.profile == library.profile_name) {
         Some(range) => format!("pgwake supports {} {}", range.library, range.releases),
         None => format!("pgwake's profile is for {} {}", library.library, library.version.as_ref()?),

@@ -190,7 +190,10 @@ impl LayoutSql<'_> {
 
     /// It has the columns of the claim's order, up to the key.
     fn claim_index(self) -> Option<ClaimIndex> {
-        let unfinished = self.unfinished_rows().filter(|_| !self.layout.deletes_done())?;
+        if self.layout.deletes_done() {
+            return None;
+        }
+        let unfinished = self.unfinished_rows()?;
         let mut order = Vec::new();
         for key in self.layout.sort_keys() {
             order.push((self.shape.column(key.column)?, key.is_descending));

@@ -52,7 +52,9 @@ impl ChannelFinder {
     pub(in crate::queue) fn beside(profiles: &[Profile]) -> Self {
         let mut finder = Self::default();
         for profile in profiles {
-            if let Some(channel) = profile.earlier_channel.clone().filter(|_| profile.seeks_channel()) {
+            if profile.seeks_channel()
+                && let Some(channel) = profile.earlier_channel.clone()
+            {
                 finder.stated.push(TableChannel { relation: profile.relation(), channel });
             }
             if profile.layout().is_some_and(|layout| layout.channel_is_default) {

@@ -113,6 +113,29 @@ async fn an_empty_list_says_what_to_type() {
 }
 
 #[tokio::test]
+async fn a_search_for_failed_jobs_points_to_those_that_wait_for_a_retry() {
+    let db = crate::support::queue::migrated().await;
+    let session = db.connect().await;
+    let find = |text: &str| {
+        program::run(&["job", "--find", text, "--ids", "--queue", "jobs", "-d", db.conninfo()], &[], "")
+    };
+    session.batch_execute("insert into pgwake.jobs (job_type) values ('mail')").await.unwrap();
+    let without_retries = find("failed");
+    assert!(
+        ids(&without_retries).is_empty() && !without_retries.err.contains("retry"),
+        "{without_retries:?}"
+    );
+
+    let add_retries = "insert into pgwake.jobs (job_type, attempts, last_error, run_at)
+                       select 'mail', 1, 'refused', now() + interval '1 h' from generate_series(1, 2)";
+    session.batch_execute(add_retries).await.unwrap();
+    let ran = find("failed mail");
+    assert!(ids(&ran).is_empty(), "{ran:?}");
+    assert!(ran.err.contains("2 jobs wait for a retry; to list them, try: retrying mail"), "{ran:?}");
+    assert_eq!(ids(&find("retrying mail")), "2 3");
+}
+
+#[tokio::test]
 async fn a_suggested_search_finds_jobs() {
     let db = tasks().await;
     let find = |text: &str| without_database(&db, &["--find", text, "--ids", "-d", db.conninfo()]);
