@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
+use tokio::join;
 
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
@@ -41,8 +42,10 @@ impl Operator {
         preview.warnings = caveats::untrusted_code(session, queue).await?;
         preview.sql = clean_block(queue.case_sql(case));
         let is_release = action == JobAction::Release;
-        let doubt = if is_release { queue.lease_doubt(session).await? } else { LeaseDoubt::default() };
-        let now = queue::server_now(session).await?;
+        let doubt =
+            async { if is_release { queue.lease_doubt(session).await } else { Ok(LeaseDoubt::default()) } };
+        let (doubt, now) = join!(doubt, queue::server_now(session));
+        let (doubt, now) = (doubt?, now?);
         let which = with_fixed_times(queue, asked, now)?;
         let scene = one_job::Scene { session, queue, action, doubt: &doubt, now };
         let mut last_added = None;

@@ -101,8 +101,8 @@ pub struct Operator {
     options: QueueOptions,
     /// The session, and its queues once they're needed.
     open: Option<(Session, Option<Vec<Queue>>)>,
-    /// Whether the queues were opened for the next preview.
-    are_queues_fresh: bool,
+    /// Whether the session and its queues were opened for the next preview.
+    is_fresh: bool,
 }
 
 impl Operator {
@@ -126,7 +126,7 @@ impl Operator {
             slots: Slots::default(),
             options: Arc::new(|_| String::new()),
             open: None,
-            are_queues_fresh: false,
+            is_fresh: false,
         }
     }
 
@@ -137,7 +137,7 @@ impl Operator {
 
     /// Takes over a session of [`Purpose::Operator`], and the queues that it has just opened.
     pub(crate) fn continuing(self, session: Session, queues: Vec<Queue>) -> Self {
-        Self { open: Some((session, Some(queues))), are_queues_fresh: true, ..self }
+        Self { open: Some((session, Some(queues))), is_fresh: true, ..self }
     }
 
     /// Gives the commands in previews and results the options that reach a queue.
@@ -158,7 +158,7 @@ impl Operator {
             slots: self.slots.clone(),
             options: self.options.clone(),
             open: None,
-            are_queues_fresh: false,
+            is_fresh: false,
         }
     }
 
@@ -172,7 +172,7 @@ impl Operator {
 
     /// Finds out what an operation would do. Changes nothing.
     pub async fn preview(&mut self, operation: &Operation) -> Result<Preview, QueueError> {
-        if !std::mem::take(&mut self.are_queues_fresh)
+        if !self.is_fresh
             && let Some((_, queues)) = &mut self.open
         {
             // A queue may be new, or changed by a migration.
@@ -187,6 +187,7 @@ impl Operator {
             }
             Operation::End { .. } => Ok(preview_end(operation.clone())),
         };
+        self.is_fresh = false;
         if matches!(&preview, Err(QueueError::Pg(e)) if e.is_session_lost()) {
             self.open = None;
         }
@@ -330,6 +331,7 @@ impl Operator {
             return Err(Error::NotApplicable(format!("actions are off: {why}")).into());
         }
         let open = match self.open.take() {
+            Some(open) if self.is_fresh => open,
             Some(open) if !self.slots.may_replace(&open.0) && can_write(&open.0).await => open,
             old => match self.slots.connect(&self.conninfo, Purpose::Operator).await {
                 Ok(session) => (session, None),

@@ -1,5 +1,7 @@
 //! What the preview of a release says about the workers, and whether Enter is enough to confirm it.
 
+use tokio::join;
+
 use super::ids::exact_ids;
 use super::one_job::Scene;
 use crate::model::{HeldLease, JobFacts, Preview, Release, Which};
@@ -19,7 +21,11 @@ pub(super) async fn add_warnings(
     if !which.goes_by_expiry() || preview.jobs.len() <= LOOKED_UP {
         ids = exact_ids(preview);
     }
-    let found = scene.queue.named_jobs(scene.session, &ids).await?.found;
+    let (named, idle) = join!(
+        scene.queue.named_jobs(scene.session, &ids),
+        super::idle_queue::warning(scene, &preview.jobs)
+    );
+    let found = named?.found;
     let mut leases = Vec::new();
     for (at, job) in preview.jobs.iter().enumerate() {
         let mut lease = HeldLease { id: job.id.clone(), ..HeldLease::default() };
@@ -40,8 +46,7 @@ pub(super) async fn add_warnings(
     let assumption = scene.queue.lease_assumption();
     preview.release = Some(Release { leases, late_result, assumption, assumed_end, warnings: 0 });
     word_warnings(preview);
-    let idle = super::idle_queue::warning(scene, &preview.jobs).await?;
-    preview.warnings.extend(idle);
+    preview.warnings.extend(idle?);
     Ok(())
 }
 
