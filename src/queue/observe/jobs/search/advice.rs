@@ -45,8 +45,13 @@ impl Queue {
 
     /// A job that will be tried again has failed, too, but isn't in that state.
     async fn about_retries(&self, session: &Session, asked: &JobMatch) -> Option<String> {
-        asked.state.filter(|state| *state == JobState::Failed)?;
-        let mut words = split_words(asked.find.as_deref().unwrap_or_default());
+        let typed = asked.find.as_deref().unwrap_or_default();
+        if asked.state != Some(JobState::Failed)
+            && !SearchTerms::parse(typed).states.contains(&JobState::Failed)
+        {
+            return None;
+        }
+        let mut words = split_words(typed);
         words.retain(|word| SearchTerms::parse(word).states.is_empty());
         words.insert(0, "retrying");
         let text = words.join(" ");
