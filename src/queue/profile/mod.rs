@@ -290,6 +290,12 @@ impl Profile {
         self.library().map(|library| library.library.as_str())
     }
 
+    /// The columns of its layout that say who holds a job, and for how long.
+    pub(crate) fn lease_columns(&self) -> impl Iterator<Item = &str> {
+        let roles = [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken];
+        roles.into_iter().filter_map(|role| self.layout()?.column(role))
+    }
+
     /// The name under this key of `[columns]`.
     #[cfg(feature = "internals")]
     pub fn column(&self, key: &str) -> Option<&str> {

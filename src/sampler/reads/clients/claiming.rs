@@ -31,6 +31,7 @@ pub(super) struct Sign<'a> {
     /// Whether a statement that locks rows and contains the name is taken for a claim.
     pub is_guess: bool,
     pub relation: String,
+    pub lease_columns: Vec<String>,
     pub claims: Vec<&'a ClaimPatterns>,
 }
 
@@ -44,12 +45,14 @@ impl<'a> Sign<'a> {
             is_pattern: pattern.is_some(),
             is_guess: claims.needs_guess,
             relation: profile.relation(),
+            lease_columns: profile.lease_columns().map(str::to_lowercase).collect(),
             claims: vec![claims],
         }
     }
 
     pub(super) fn merge(&mut self, other: Self) {
         self.is_guess |= other.is_guess;
+        self.lease_columns.extend(other.lease_columns);
         self.claims.extend(other.claims);
     }
 
@@ -62,6 +65,8 @@ impl<'a> Sign<'a> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Claiming {
     pub signs: Vec<String>,
+    /// Those of statements that only a worker runs.
+    sure_signs: Vec<String>,
     /// The signs of claims that its transactions may hide.
     pub possible_signs: Vec<String>,
     transactions: u32,
@@ -87,9 +92,18 @@ impl Claiming {
         add_new(&mut self.possible_signs, possible_signs);
     }
 
+    pub(super) fn confirm(&mut self, sure_signs: &[String]) {
+        add_new(&mut self.sure_signs, sure_signs);
+    }
+
+    pub(super) fn is_sure_of(&self, sign: &String) -> bool {
+        self.sure_signs.contains(sign)
+    }
+
     /// Takes over the signs of another session of the same worker.
     pub(super) fn adopt(&mut self, other: &Self) {
         add_new(&mut self.signs, &other.signs);
+        self.confirm(&other.sure_signs);
         add_new(&mut self.possible_signs, &other.possible_signs);
     }
 

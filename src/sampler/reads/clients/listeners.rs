@@ -59,6 +59,8 @@ pub(super) struct Backend {
     server_started: DateTime<Utc>,
     /// The signs of claims that the last statement has.
     signs: Vec<String>,
+    /// Those that no mere change of a row has, such as an operator's UPDATE.
+    sure_signs: Vec<String>,
     /// Those that it may hide, such as a COMMIT.
     possible_signs: Vec<String>,
     statement_began: Option<DateTime<Utc>>,
@@ -172,8 +174,9 @@ impl Listeners {
         let are_guesses: Vec<bool> = signs.iter().map(|sign| sign.is_guess).collect();
         let claims = signs.iter().flat_map(|sign| &sign.claims);
         let likes = Vec::from_iter(BTreeSet::from_iter(claims.flat_map(|claims| &claims.rough_likes)));
+        let lease_columns = Vec::from_iter(signs.iter().flat_map(|sign| &sign.lease_columns));
         let limit = MAX_SESSIONS as i64;
-        let params: [Param<'_>; 8] = [
+        let params: [Param<'_>; 9] = [
             (&pids, Type::INT4_ARRAY),
             (&since, Type::TIMESTAMPTZ),
             (&texts, Type::TEXT_ARRAY),
@@ -182,6 +185,7 @@ impl Listeners {
             (&relations, Type::TEXT_ARRAY),
             (&are_guesses, Type::BOOL_ARRAY),
             (&likes, Type::TEXT_ARRAY),
+            (&lease_columns, Type::TEXT_ARRAY),
         ];
         let sql =
             fill!("listeners.sql", user = raw_text("usename::text", 512), head = raw_text("query", 2048));
@@ -195,8 +199,9 @@ impl Listeners {
             if let Some(statement) = column::<Option<Vec<u8>>>(row, "like_a_claim")? {
                 let words = StatementWords::of(&String::from_utf8_lossy(&statement));
                 for sign in signs {
-                    if !backend.signs.contains(&sign.text) && sign.is_claim(&words) {
+                    if sign.is_claim(&words) {
                         backend.signs.push(sign.text.clone());
+                        backend.sure_signs.push(sign.text.clone());
                     }
                 }
             }
@@ -424,7 +429,7 @@ impl Listeners {
     /// Those that were seen to claim or to listen, even if they have been idle since.
     pub(super) fn working_clients(&self, queue: &Queue) -> Vec<ConnectedClient> {
         let sign = Sign::of(queue).text;
-        self.clients(|session| session.claiming.signs.contains(&sign) || are_of(&session.channels, queue))
+        self.clients(|session| session.claiming.is_sure_of(&sign) || are_of(&session.channels, queue))
     }
 
     /// By name, so that a sample changes only if they do.
@@ -457,6 +462,7 @@ fn parse_backend(row: &Row) -> Result<Backend, Error> {
         statement: row.text(6)?.unwrap_or_default(),
         server_started: row.field(7)?,
         signs: column(row, "signs")?,
+        sure_signs: column(row, "sure_signs")?,
         possible_signs: column(row, "possible_signs")?,
         statement_began: column(row, "query_start")?,
     })
@@ -468,6 +474,7 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
         known.unwrap_or_default();
     if let Some(began) = backend.statement_began {
         claiming.add(&backend.signs, &backend.possible_signs, began);
+        claiming.confirm(&backend.sure_signs);
     }
     let mut does_nothing_else = false;
     for statement in without_line_comments(&backend.statement).split(';') {

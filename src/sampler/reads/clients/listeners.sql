@@ -3,11 +3,19 @@
 -- $3 the signs of claims. $4 says for each whether it's a pattern, or else a name in the statement. $5 the limit.
 -- $6 has the table of each sign. A COMMIT or a pool's reset may hide a claim on any table that the role may change.
 -- $7 says for each name whether claims are guessed by it. $8 LIKE patterns for the claims that profiles describe.
+-- $9 the columns of leases. A sign is sure if the statement has the whole name, and it picks rows, or gives or checks a lease.
 select pid, backend_start, coalesce(host(client_addr), 'the local socket'), {user}, application_name,
        coalesce(datname = current_database(), false), case when mentions then substring(head for 400) end,
-       pg_postmaster_start_time(), signs, possible_signs, query_start, like_a_claim
+       pg_postmaster_start_time(), signs, possible_signs, query_start, like_a_claim,
+       array(select sign from unnest($3::text[], $4::bool[]) s(sign, is_pattern)
+             where case when sign <> all (signs) then false
+                        when is_pattern then true
+                        when sign !~ '\W' and sign <> all (regexp_split_to_array(words, '\W+')) then false
+                        else words ~ 'skip\s+locked|for update|advisory_lock|get_job|claim\w*\(|\mlimit\M'
+                             or exists (select from regexp_matches(words, '(\w+)"?(?:::\w+)?\s*=(?!\s*null\M)', 'g') m(names)
+                                        where names[1] = any ($9)) end) as sure_signs
 from (
-  select a.*, head, coalesce(encode(substring(head for 400), 'escape') ~* 'listen|discard\s+all', false) as mentions,
+  select a.*, head, words, coalesce(encode(substring(head for 400), 'escape') ~* 'listen|discard\s+all', false) as mentions,
          case when may_claim and words like any ($8) then head end as like_a_claim,
          array(select sign from unnest($3::text[], $4::bool[], $7::bool[]) s(sign, is_pattern, is_guess)
                where may_claim

@@ -191,6 +191,15 @@ async fn listener_has_a_long_transaction(desk: &mut Desk) {
 }
 
 async fn relays_hang(desk: &mut Desk) {
+    let (support, archive) = (desk.shop.session("support").await, desk.shop.session("archive").await);
+    support
+        .batch_execute(
+            "update match_outbox set status = 'PENDING', lease_token = null where status = 'FAILED'",
+        )
+        .await
+        .unwrap();
+    desk.run("create table old_match_outbox (id int)").await;
+    archive.batch_execute("select id from old_match_outbox limit 1 for update skip locked").await.unwrap();
     desk.until("the relays", |text| {
         ["not recorded", "relay-a on ", "relay-b on "].iter().all(|row| text.contains(row))
     })
@@ -202,7 +211,8 @@ async fn relays_hang(desk: &mut Desk) {
     desk.screen.press("3");
     desk.until("both leases have expired", |text| text.matches(" expired ").count() >= 2).await;
     desk.screen.press("1");
-    desk.until_shown("│ Reconnects").await;
+    let overview = desk.until_shown("│ Reconnects").await;
+    assert!(!overview.contains("support on ") && !overview.contains("archive on "), "{overview}");
     let shown = desk.until_verdict("restart the workers").await;
     assert!(!shown.contains("stay expired") && !shown.contains("release"), "{shown}");
     let late = desk.late_look().await;
