@@ -223,6 +223,8 @@ fn belongs_in_bar(ui: Ui<'_>, action: Action) -> bool {
         Action::Freeze => app.frozen_for(ui.now).is_some(),
         Action::Queues => app.is_in_fleet(),
         Action::Sort => app.board().is_some(),
+        // At 80 columns, it would take the place of the key that ends a session.
+        Action::Table => app.list() != List::Sessions,
         Action::Causes
         | Action::NextQueue
         | Action::Earlier
