@@ -54,6 +54,23 @@ fn the_leases_of_a_hung_relay_expire_as_a_consequence() {
 }
 
 #[test]
+fn connected_relays_that_take_no_job_get_no_release_before_a_job_is_late() {
+    let with_sessions = |workers, rescuer: Option<&str>| {
+        verdict(&outbox(40, |s| {
+            hold_one(s, 40, 20);
+            let sessions = WorkerSessions { workers, ..WorkerSessions::default() };
+            s.activity.sessions = Reading::exact(sessions, s.taken_at);
+            rescuer.into_iter().for_each(|by| rescued_by(s, by));
+        }))
+    };
+    let hung = with_sessions(2, None);
+    assert!(hung.contains("read the workers' log") && !hung.contains("release"), "{hung}");
+    for shown in [with_sessions(0, None), with_sessions(2, Some("nobody"))] {
+        assert!(shown.contains("is gone, r releases"), "{shown}");
+    }
+}
+
+#[test]
 fn an_expired_lease_is_released_while_workers_work_or_where_no_claim_takes_it() {
     let beside_work = outbox(0, |s| hold_one(s, 100, -40));
     let without_claim = outbox(100, |s| {
@@ -118,6 +135,32 @@ fn undated_failures_at_the_front_name_both_causes() {
         assert_shows(&with_failed_first(400, left_alone), SIZE, &["✖ no job starts"]);
     }
     assert_shows(&with_failed_first(0, undated), SIZE, &["✔ healthy"]);
+}
+
+/// The relay has tried the same first `jobs` for all that time, and was last seen to do so `tried_s` ago.
+fn retrying_first(quiet_s: i64, jobs: u64, tried_s: f64, change: impl FnOnce(&mut Sample)) -> App {
+    outbox(quiet_s, |s| {
+        let all = Outcomes { error: Some("broker unreachable".to_owned()), ..Outcomes::default() };
+        s.activity.attempts = Reading::exact(Attempts { all, ..Attempts::default() }, s.taken_at);
+        let in_a_row = JobShare { jobs, failed: jobs, since_s: quiet_s as f64 };
+        let recent = JobShare { jobs: 20, ..in_a_row };
+        let all = FailedJobs { last_failure_s: tried_s, recent, in_a_row, ..FailedJobs::default() };
+        s.activity.last_jobs = Reading::exact(LastJobs { all, ..LastJobs::default() }, s.taken_at);
+        let failed_within_s = Some(tried_s);
+        s.activity.failed_first =
+            Some(FailedFirst { jobs, failed_within_s, is_dated: true, ..FailedFirst::default() });
+        change(s);
+    })
+}
+
+#[test]
+fn a_few_failures_that_keep_the_others_waiting_lead_with_the_level_of_the_harm() {
+    for (quiet_s, start) in [(30, "○ jobs fail"), (100, "▲ jobs fail"), (400, "✖ jobs fail")] {
+        let shown = verdict(&retrying_first(quiet_s, 8, 1.0, |_| {}));
+        assert!(shown.lines().next().unwrap().contains(start), "{shown}");
+    }
+    let relay_has_died = verdict(&retrying_first(200, 8, 190.0, |_| {}));
+    assert!(relay_has_died.lines().next().unwrap().contains("▲ no job starts"), "{relay_has_died}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::cause::answer::{Blame, OtherProblem};
 use crate::diagnosis::harm::Weight;
 use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::rule::culprit::fits_pattern;
@@ -46,7 +47,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     if worst.weight == Weight::NearlyFailing {
         return Judged { verdict: Verdict::Near, ..Judged::good("some") };
     }
-    let mut judged = blame(facts, worst).pending_until(worst.weight >= Weight::Failing);
+    let mut judged =
+        blame(facts, worst).pending_until(worst.weight >= Weight::Failing || are_blamed(facts));
     if found.len() > 1 {
         judged.detail += &format!(" · and {}", counted(found.len() as u64 - 1, "other type"));
     }
@@ -54,6 +56,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         judged.detail += &format!(" · {}", facts.waiting());
     }
     Judged { is_over: are_all_over(facts), ..judged }
+}
+
+/// Whether the failures are why jobs are late, or why work has stopped. Then a few are enough.
+fn are_blamed(facts: Facts<'_>) -> bool {
+    facts.causes().first().is_some_and(|cause| cause.blame == Blame::Problem(OtherProblem::Failures))
 }
 
 pub(super) fn are_all_over(facts: Facts<'_>) -> bool {
@@ -102,14 +109,16 @@ pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {
 
 fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary> {
     let mut rows = Vec::new();
-    for of in facts.failures() {
+    let found = facts.failures();
+    let harmful = found.first().filter(|_| are_blamed(facts)).map_or(Weight::Broken, |worst| worst.weight);
+    for of in found {
         let judged = blame(facts, &of);
         let mut row = Summary {
             subject: of.job_type.unwrap_or_default().to_owned(),
             evidence: judged.detail,
             error: usual_error(facts, of.job_type),
             culprits: judged.culprits,
-            is_harmless: of.weight < Weight::Broken,
+            is_harmless: of.weight < harmful,
             ..plain.clone()
         };
         if !would_pause_help(facts, &of) {

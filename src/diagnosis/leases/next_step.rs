@@ -27,8 +27,9 @@ pub(super) fn for_stuck(facts: Facts<'_>, leases: &[&Lease]) -> NextStep {
     let has_one_worker = leases.len() == 1 || leases.iter().all(is_of_first);
     let may_be_gone = leases.iter().any(|lease| roster.of_lease(lease).is_in_doubt());
     let do_all_claim = leases.iter().all(|lease| roster.of_lease(lease).evidence == WorkerEvidence::Claim);
-    let does_all_work_stand = facts.waits().latest.is_late()
-        && facts.records().table.since_success_s() > WORKS_WITHIN_S
+    let is_overdue =
+        facts.waits().latest.is_late() && facts.records().table.since_success_s() > WORKS_WITHIN_S;
+    let does_all_work_stand = (is_overdue || facts.do_workers_hang())
         && !leases.iter().any(|lease| does_another_work(facts, lease));
     match (may_be_gone || !do_all_claim && !does_all_work_stand, has_one_worker) {
         (true, _) => NextStep::ReleaseIfGone { has_one_worker },

@@ -28,6 +28,14 @@ impl Facts<'_> {
         }
     }
 
+    /// Whether the application's workers are connected and take no job, although they would take these once their leases end.
+    pub(super) fn do_workers_hang(&self) -> bool {
+        self.sample.ways.is_hand_written
+            && self.may_claim_take_leases()
+            && self.has_worker_session()
+            && self.standstill().is_some()
+    }
+
     /// Whether leases stay expired only because the workers don't get to them. A release would just add their jobs to those
     /// that wait, and a worker that hangs may still finish them.
     pub(in crate::diagnosis) fn is_expiry_a_consequence(&self) -> bool {

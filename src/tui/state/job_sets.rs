@@ -2,6 +2,7 @@
 
 use super::listing::lists::List;
 use super::{App, JobsView, Screen};
+use crate::diagnosis::{NextStep, Problem};
 use crate::model::{JobAction, JobMatch, JobRow, JobState, Which};
 
 /// The error is a notice for the footer.
@@ -126,7 +127,13 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
             Err("these jobs may be running anew by now; return to the present first".to_owned())
         }
         Some(which) => Ok(which),
-        None => Err(format!("the selected problem has no jobs to {}", action.word())),
+        None => {
+            let mut why = format!("the selected problem has no jobs to {}", action.word());
+            if let Some(NextStep::Do(step)) = row.and_then(Problem::next_step) {
+                why += &format!("; {step}");
+            }
+            Err(why)
+        }
     }
 }
 
