@@ -15,6 +15,8 @@ const KEEP: usize = 3600;
 const RATE_SPAN: Duration = Duration::from_secs(10);
 
 const FIRST_MINUTE: Duration = Duration::from_secs(60);
+/// A done job stays in the rate for this long. An insert that isn't committed yet looks like one for a sample or two.
+const WORK_LASTS: Duration = Duration::from_secs(3);
 
 /// The rebuilt backlog may differ from the first sample by this share, or by this many jobs.
 const JUMP_SHARE: f64 = 0.25;
@@ -163,12 +165,10 @@ impl Series {
     /// The jobs that still wait show how a backlog grew only if no others have left it. So if jobs got done in the first minute,
     /// the backlog is unknown for the time whose finished jobs are deleted.
     fn doubt_rebuilt_backlog(&mut self) {
-        let (Some((past, _)), Some(first)) = (&mut self.past, self.points.front()) else { return };
-        let mut at_first = self.points.iter().take_while(|point| point.at <= first.at + FIRST_MINUTE);
+        let has_worked = self.has_worked_in_first_minute();
+        let Some((past, _)) = &mut self.past else { return };
         let is_guessed = |stretch: &Stretch| stretch.done.is_none() && stretch.waiting.is_some();
-        if !past.value().is_some_and(|past| past.stretches.iter().any(is_guessed))
-            || !at_first.any(|point| point.values[Curve::Done as usize] > Some(0.0))
-        {
+        if !has_worked || !past.value().is_some_and(|past| past.stretches.iter().any(is_guessed)) {
             return;
         }
         for stretch in Arc::make_mut(past).current_mut().into_iter().flat_map(|past| &mut past.stretches) {
@@ -176,6 +176,20 @@ impl Series {
                 (stretch.waiting, stretch.oldest_s) = (None, None);
             }
         }
+    }
+
+    fn has_worked_in_first_minute(&self) -> bool {
+        let Some(first) = self.points.front() else { return false };
+        let mut idle_at = None;
+        for point in self.points.iter().take_while(|point| point.at <= first.at + FIRST_MINUTE) {
+            let Some(done) = point.values[Curve::Done as usize] else { continue };
+            if done == 0.0 {
+                idle_at = Some(point.at);
+            } else if idle_at.is_none_or(|at| point.at >= at + WORK_LASTS) {
+                return true;
+            }
+        }
+        false
     }
 
     pub(crate) fn past(&self) -> Option<&Reading<Rebuilt>> {
@@ -477,4 +491,32 @@ impl Series {
 
 fn mean(values: &[f64]) -> Option<f64> {
     (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether the rebuilt backlog outlasts these rates of done jobs, one for each second.
+    fn keeps_backlog(rates: &[f64]) -> bool {
+        let mut sample = Sample::default();
+        let stretches = vec![Stretch { waiting: Some(300), ..Stretch::default() }];
+        let mut series = Series::default();
+        series.set_past(
+            Reading::exact(Rebuilt { stretches, ..Rebuilt::default() }, sample.taken_at),
+            Duration::ZERO,
+        );
+        for (second, rate) in (0..).zip(rates) {
+            sample.flow.done = Reading::estimate(*rate, sample.taken_at);
+            series.push(&sample, None, Duration::from_secs(second));
+        }
+        series.rebuilt_past().unwrap().0.stretches[0].waiting.is_some()
+    }
+
+    #[test]
+    fn only_real_work_puts_the_rebuilt_backlog_in_doubt() {
+        assert!(keeps_backlog(&[0.0, 0.0, 0.2, 0.0, 0.0, 0.2, 0.2, 0.0]));
+        assert!(!keeps_backlog(&[0.0, 0.0, 0.2, 0.2, 0.2, 0.2, 0.2, 0.0]));
+        assert!(!keeps_backlog(&[3.0]));
+    }
 }

@@ -62,7 +62,7 @@ impl Balance {
             },
             turnover: self.earlier.last().and_then(|last| now.turnover_since(last)),
         };
-        self.last.done.settled_ids = self.open_inserts.add(&now, &self.last.done.ids);
+        self.last.done.settled_ids = self.open_inserts.add(&now, &self.last.done.ids, self.last.turnover);
         self.earlier.retain(|earlier| now.at - earlier.at < DONE_WINDOW);
         self.earlier.push(now);
         self.last.clone()
