@@ -543,8 +543,11 @@ impl Readings {
             figures.counts.given_up = Some(given_up.unwrap_or_else(|| figures.counts.failed.clone()));
         }
         if reads_errors {
-            groups.causes = causes(&self.states, &figures.counts.failed, &self.left_behind, now)
-                .or_last(&self.groups.causes);
+            groups.causes = causes(&self.states, &figures.counts.failed, &self.left_behind, now);
+            // A table without a state for failed jobs gives that answer once no job has an error.
+            if !matches!(groups.causes.trouble(), Some(Trouble::NotApplicable(_))) {
+                groups.causes = groups.causes.or_last(&self.groups.causes);
+            }
         }
         self.groups = groups.clone();
         figures.groups = groups;
