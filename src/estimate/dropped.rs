@@ -7,7 +7,7 @@
 //! 2. Jobs are *missing* if there are fewer ready ones, and fewer in all states but done.
 //! 3. The missing jobs that no success of that time explains were dropped. Jobs that arrived meanwhile hide as many.
 //!
-//! Example: 6,000 jobs wait. Three seconds later 298 do, and two have succeeded. So 5,700 were dropped.
+//! Example: 6,000 jobs wait. Three seconds later 298 do, and two have succeeded. So the others were dropped.
 
 use std::collections::VecDeque;
 
@@ -22,8 +22,6 @@ const COMPARED_FOR_S: f64 = 60.0;
 /// The counts and the ends aren't of the same instant, and a success may be committed after the time that it records.
 const SLACK_S: f64 = 2.0;
 const FEWEST: u64 = 10;
-/// Jobs that keep being dropped are told once in this time.
-const TOLD_EVERY_S: f64 = 60.0;
 
 struct Counted {
     at: DateTime<Utc>,
@@ -36,51 +34,34 @@ pub(super) struct Dropped {
     /// Oldest first.
     earlier: VecDeque<Counted>,
     last_at: Option<DateTime<Utc>>,
-    untold: u64,
-    told_at: Option<DateTime<Utc>>,
 }
 
 impl Dropped {
-    /// `succeeded_within` counts the successes of the last seconds. Returns the jobs that it's time to tell of.
-    pub(super) fn update(&mut self, sample: &Sample, succeeded_within: impl Fn(f64) -> u64) -> Option<u64> {
-        let now = sample.taken_at;
-        if let Some(jobs) = self.find(sample, succeeded_within) {
-            self.untold += jobs;
-            self.last_at = Some(now);
+    /// `succeeded_within` counts the successes of the last seconds.
+    pub(super) fn update(&mut self, sample: &Sample, succeeded_within: impl Fn(f64) -> u64) {
+        let Some(record) = whole_record(sample) else { return };
+        let Some(now) = counted(sample) else { return };
+        if !record.is_whole || sample.activity.attempts.at() != Some(now.at) {
+            return;
         }
-        if self.untold == 0 || self.told_at.is_some_and(|at| seconds_between(at, now) < TOLD_EVERY_S) {
-            return None;
+        let known_s =
+            record.reach_s.map_or(COMPARED_FOR_S, |reach_s| (reach_s - SLACK_S).min(COMPARED_FOR_S));
+        self.earlier.retain(|then| (0.0..=known_s).contains(&seconds_between(then.at, now.at)));
+        let lacks_jobs_of = |then: &Counted| {
+            let missing = then.ready.saturating_sub(now.ready).min(then.undone.saturating_sub(now.undone));
+            missing >= FEWEST + succeeded_within(seconds_between(then.at, now.at) + SLACK_S) * 3 / 2
+        };
+        if self.earlier.back().is_some_and(lacks_jobs_of) || self.earlier.front().is_some_and(lacks_jobs_of)
+        {
+            self.last_at = Some(now.at);
+            self.earlier.clear();
         }
-        self.told_at = Some(now);
-        Some(std::mem::take(&mut self.untold))
+        self.earlier.push_back(now);
     }
 
     /// Whether the counts of the last minutes say nothing about work.
     pub(super) fn is_recent(&self, now: DateTime<Utc>) -> bool {
         self.last_at.is_some_and(|at| seconds_between(at, now) < STOPPED_AFTER_S)
-    }
-
-    fn find(&mut self, sample: &Sample, succeeded_within: impl Fn(f64) -> u64) -> Option<u64> {
-        let record = whole_record(sample).filter(|record| record.is_whole)?;
-        let now = counted(sample).filter(|now| sample.activity.attempts.at() == Some(now.at))?;
-        let known_s =
-            record.reach_s.map_or(COMPARED_FOR_S, |reach_s| (reach_s - SLACK_S).min(COMPARED_FOR_S));
-        self.earlier.retain(|then| (0.0..=known_s).contains(&seconds_between(then.at, now.at)));
-        let mut dropped = None;
-        for then in self.earlier.back().into_iter().chain(self.earlier.front()) {
-            let missing = then.ready.saturating_sub(now.ready).min(then.undone.saturating_sub(now.undone));
-            let seconds = seconds_between(then.at, now.at);
-            // The slack decides whether any were dropped, and doesn't change their number.
-            if missing >= FEWEST + succeeded_within(seconds + SLACK_S) * 3 / 2 {
-                dropped = Some(missing - succeeded_within(seconds));
-                break;
-            }
-        }
-        if dropped.is_some() {
-            self.earlier.clear();
-        }
-        self.earlier.push_back(now);
-        dropped
     }
 }
 
@@ -104,9 +85,8 @@ mod tests {
     use crate::model::{Attempts, Reading};
 
     /// 6,000 jobs wait, and then these numbers.
-    fn told(ready: u64, scheduled: u64, successes: u64) -> Option<u64> {
+    fn were_dropped(ready: u64, scheduled: u64, successes: u64) -> bool {
         let mut dropped = Dropped::default();
-        let mut told = None;
         for (second, ready, scheduled) in [(0, 6_000, 0), (3, ready, scheduled)] {
             let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
             let mut sample = Sample::empty("jobs", at);
@@ -116,19 +96,19 @@ mod tests {
             sample.counts.failed = Reading::exact(0, at);
             let record = Attempts { has_successes: true, is_whole: true, ..Attempts::default() };
             sample.activity.attempts = Reading::exact(record, at);
-            told = dropped.update(&sample, |_| successes);
+            dropped.update(&sample, |_| successes);
         }
-        told
+        dropped.last_at.is_some()
     }
 
     #[test]
     fn the_example() {
-        assert_eq!(told(298, 0, 2), Some(5_700));
+        assert!(were_dropped(298, 0, 2));
     }
 
     #[test]
     fn jobs_that_succeeded_or_were_put_off_were_not_dropped() {
-        assert_eq!(told(298, 0, 5_690), None);
-        assert_eq!(told(298, 5_700, 2), None);
+        assert!(!were_dropped(298, 0, 5_690));
+        assert!(!were_dropped(298, 5_700, 2));
     }
 }

@@ -138,7 +138,7 @@ impl Progress {
             pace.is_first_overtaken = self.line.is_first_overtaken();
             pace.unheard_job = self.line.find_unheard(sample);
         }
-        pace.dropped = self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
+        self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
         pace.shrinks_by = self.shrinks_by(sample, &change, ends);
         pace.late_since = self.late_since(sample, limit_s);
         sample.activity.pace = Some(pace.clone());

@@ -294,6 +294,22 @@ fn the_longer_record_names_a_stuck_job_and_excuses_none() {
     }
 }
 
+#[test]
+fn the_entry_for_stuck_jobs_counts_those_that_follow() {
+    let mut app = connected(setup());
+    let limits = Limits { longest_run_s: Some(600.0), ..Limits::default() };
+    for (seconds, jobs) in [(END - 60..END - 20, 1), (END - 20..END - 10, 3), (END - 10..END, 2)] {
+        for second in seconds {
+            observe(&mut app, second, |s| {
+                hold(s, (1..=jobs).map(|id| lease(second, id, "pool-1", 1_000, 900)).collect(), &[]);
+                s.ways.limits.push(limits.clone());
+            });
+        }
+    }
+    let entries = Vec::from_iter(app.world().log.newest().filter(|line| line.alert.is_some()));
+    assert!(matches!(entries[..], [only] if only.text.contains("3 jobs are stuck")), "{entries:#?}");
+}
+
 /// Photos fail in this queue of the library, and mails wait in `default`.
 fn failing_photos(queue: &str) -> App {
     let mut app = connected(setup());

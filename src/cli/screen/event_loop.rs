@@ -309,7 +309,7 @@ impl EventLoop<'_> {
                 Intent::Copy(text) => self.copy(guard, &text)?,
                 Intent::Report(text) => {
                     self.copy(guard, &text)?;
-                    self.add_event(keepsakes::save_report(&text));
+                    self.update(Msg::AboutReport(keepsakes::save_report(&text)));
                 }
                 Intent::SaveRecording => self.save_recording(),
                 Intent::Redraw => guard.redraw()?,

@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use chrono::Local;
 
 use crate::config::{create_file, open_private_log, state_file};
-use crate::model::{ActionEvent, Ended, Message, MessageSink, Note};
+use crate::model::{ActionEvent, Ended, Message, MessageSink};
 use crate::recording::Writer;
 use crate::text::{age, clean};
 use crate::tui::state::{Memory, Setup};
@@ -85,14 +85,14 @@ fn open_in_state_folder(name: &str) -> io::Result<(PathBuf, File)> {
     Ok((path, file))
 }
 
-/// Keeps the newest report in a file, because not every terminal lets a program use the clipboard.
-pub(super) fn save_report(report: &str) -> Message {
+/// Keeps the newest report in a file, because not every terminal lets a program use the clipboard. Returns a sentence on that.
+pub(super) fn save_report(report: &str) -> String {
     let saved = open_in_state_folder("report.md").and_then(|(path, mut file)| {
         file.set_len(0)?;
         file.write_all(report.as_bytes()).map(|()| path)
     });
-    Message::Note(match saved {
-        Ok(path) => Note { warn: false, text: format!("the report is also in {}", shown(&path)) },
-        Err(e) => Note { warn: true, text: format!("can't save the report: {}", clean(&e.to_string())) },
-    })
+    match saved {
+        Ok(path) => format!("the report is also in {}", shown(&path)),
+        Err(e) => format!("can't save the report: {}", clean(&e.to_string())),
+    }
 }

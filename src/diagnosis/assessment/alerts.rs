@@ -43,11 +43,6 @@ pub struct Change {
     pub alert: &'static Finding,
     /// Whether it fired. Otherwise it ended.
     pub fired: bool,
-    /// Time of the sample, by the server's clock.
-    pub at: DateTime<Utc>,
-    pub figure: String,
-    /// The finding's title, or a weaker one that fits the evidence.
-    pub title: &'static str,
 }
 
 impl QueueAlerts {
@@ -89,13 +84,7 @@ impl QueueAlerts {
                     .advance(alert, judged, at, |state, verdict| _ = step.apply(state, verdict));
             }
             if let Some(fired) = step.apply(state, &judged.verdict) {
-                changes.push(Change {
-                    alert,
-                    fired,
-                    at,
-                    title: judged.title.unwrap_or(alert.title),
-                    figure: judged.figure.clone(),
-                });
+                changes.push(Change { alert, fired });
             }
             if state.phase == Phase::Ok {
                 self.onsets.forget(alert);
@@ -119,7 +108,7 @@ impl QueueAlerts {
         let judged = alert.judge(facts);
         let at = facts.sample.taken_at + TimeDelta::milliseconds((facts.age_s * 1e3) as i64);
         self.states.get_mut(place)?.step(&judged.verdict, at, 0.0, 0.0, f64::INFINITY)?;
-        Some(Change { alert, fired: true, at, title: alert.title, figure: judged.figure })
+        Some(Change { alert, fired: true })
     }
 
     /// Every alert with its state, in the order of [`FINDINGS`].

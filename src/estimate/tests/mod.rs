@@ -234,12 +234,9 @@ fn jobs_that_are_dropped_do_not_work_off_the_backlog() {
     run(&mut model, 60, ANY);
     for _ in 0..5 {
         model.purge(200);
-        let mut told = 0;
         for _ in 0..13 {
             assert_eq!(model.step_by(5).level, Level::Critical, "at {}", model.now);
-            told += model.watcher.sample.activity.pace.as_ref().unwrap().dropped.unwrap_or(0);
         }
-        assert!((190..=201).contains(&told), "{told}");
     }
 }
 

@@ -119,6 +119,8 @@ pub enum Msg {
     Playing(Playing),
     /// The newest state of the fleet.
     Fleet(Box<FleetView>),
+    /// Where the hand-over report was saved, or why it wasn't.
+    AboutReport(String),
 }
 
 /// Screen rows that a full-height list can't use: usually up to five lines at the top, the frame, the column headers and the footer.
@@ -162,6 +164,8 @@ pub struct App {
     long_actions: Vec<long_action::LongAction>,
     /// Whether the worker has stopped since the last key.
     pub(in crate::tui) has_worker_just_stopped: bool,
+    /// What has become of the file with the hand-over report.
+    pub(in crate::tui) about_report: Option<String>,
     worker_stop: dialogs::worker_stop::WorkerStop,
     notice: Option<Notice>,
     /// Cursor, filter and sort order of each [`List`].

@@ -120,6 +120,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Row { .. } | Msg::Head(..) | Msg::Click(..) => {}
         Msg::Resize(width, height) => app.size = (width, height),
         Msg::Fleet(view) => return board::on_fleet(app, *view, now).into_iter().collect(),
+        Msg::AboutReport(text) => app.about_report = Some(text),
         Msg::Playing(playing) => app.playing = Some(playing),
     }
     Vec::new()

@@ -5,7 +5,7 @@ use crate::tui::{Role, Ui};
 
 pub(super) fn rows(ui: Ui<'_>, report: &str, top: usize, cells: usize, room: usize) -> Rows {
     let mut rows = Rows::new();
-    let saved = ui.app.live().log.about_report.as_ref().map(|text| format!("; {text}")).unwrap_or_default();
+    let saved = ui.app.about_report.as_ref().map(|text| format!("; {text}")).unwrap_or_default();
     push_wrapped(ui, &mut rows, &format!("Copied, if your terminal allows that{saved}"), Role::Dim, cells);
     for line in [""].into_iter().chain(report.lines()) {
         match line {

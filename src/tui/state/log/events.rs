@@ -43,7 +43,7 @@ pub(in crate::tui) enum Kind {
     OwnListener,
     /// pgwake lost the database, or the server restarted or failed over.
     Outage,
-    /// For this cause, pgwake couldn't do something, or a job was lost.
+    /// For this cause, pgwake couldn't do something, or its drain lost a job.
     Trouble(String),
     MissedWakeUps,
     /// The demo broke something.
@@ -113,8 +113,6 @@ pub struct Log {
     pub(super) last_acted: Option<Duration>,
     /// The operation on jobs that was confirmed and has no result yet.
     pub(in crate::tui::state) under_way: Option<String>,
-    /// What has become of the file with the hand-over report.
-    pub(in crate::tui) about_report: Option<String>,
 }
 
 impl Log {

@@ -26,9 +26,6 @@ impl Log {
                 let line = self.repeat(now, Kind::Trouble(cause.clone()), Tone::Warn, Some(queue));
                 line.say(format!("job {id}: {cause}")).job = Some((queue.clone(), id.clone()));
             }
-            Message::Note(Note { text, .. }) if text.contains("the report") => {
-                self.about_report = Some(text.clone());
-            }
             Message::Note(Note { warn: true, .. })
             | Message::Listen(Listen::Deaf { .. })
             | Message::Worker(

@@ -1,11 +1,10 @@
-//! The entries for what a sample or the audit tables show: workers, pauses, dropped jobs, and other people's actions.
+//! The entries for what a sample or the audit tables show: workers, pauses, and other people's actions.
 
 use std::time::Duration;
 
 use super::events::{Kind, Log, Tone, moment};
 use crate::export::happenings::{describe_audited, describe_pause, of_last_hour, paused_jobs};
 use crate::model::{Audited, LastHour, Now, Pause, Sample};
-use crate::text::counted;
 use crate::tui::state::{App, World};
 
 /// An entry in this person's name is the echo of an action here if it arrives within this time.
@@ -46,7 +45,6 @@ pub(in crate::tui::state) fn log_changes(
         world.log.add_reconnect(&sample.queue, event, sample.taken_at, now);
     }
     log_pauses(&mut world.log, before, sample, now);
-    log_dropped(&mut world.log, sample, now);
 }
 
 fn log_pauses(log: &mut Log, before: Option<&Sample>, sample: &Sample, now: Now) {
@@ -71,16 +69,6 @@ fn log_pauses(log: &mut Log, before: Option<&Sample>, sample: &Sample, now: Now)
             format!("{} resumed; the table doesn't say by whom", paused_jobs(pause)),
         );
     }
-}
-
-fn log_dropped(log: &mut Log, sample: &Sample, now: Now) {
-    const CAUSE: &str = "left the table without running, by a DELETE or a retention rule";
-    let Some(jobs) = sample.activity.pace.as_ref().and_then(|pace| pace.dropped) else { return };
-    let line = log.repeat(now, Kind::Trouble(CAUSE.to_owned()), Tone::Warn, Some(&sample.queue));
-    line.jobs += jobs;
-    // The counts and the ends aren't of the same instant, so only the first digits are known.
-    let step = 10_u64.pow(line.jobs.max(1).ilog10().saturating_sub(1));
-    line.say(format!("about {} {CAUSE}", counted((line.jobs + step / 2) / step * step, "waiting job")));
 }
 
 pub(in crate::tui::state) fn on_audited(app: &mut App, entries: &[Audited], now: Now) {

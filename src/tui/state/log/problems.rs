@@ -91,6 +91,7 @@ impl Judgement<'_> {
             culprit: name_culprit(row).filter(|name| !row.summary.title.contains(name)),
             parts: row.with_consequences().map(part).collect(),
             level: row.level(),
+            jobs: row.summary.jobs,
             began: self.start_of(row).wall,
             ended: None,
         }
@@ -206,6 +207,15 @@ impl Log {
     /// A cause that comes to light gets an entry, but no other name for the same waiting jobs does.
     fn go_on(&mut self, judged: Judgement<'_>, row: &Problem, mut told: Told) -> Told {
         let current = judged.describe(row);
+        // Jobs turn out to be stuck one by one.
+        if row.finding.is_about_leases() && told.parts[0].is(row) && current.jobs > told.jobs {
+            told.jobs = current.jobs;
+            told.title.clone_from(&current.title);
+            told.culprit.clone_from(&current.culprit);
+            if let Some(line) = self.line_mut(told.entry) {
+                line.say(told.text());
+            }
+        }
         let is_new_cause = !row.finding.is_about_waiting_jobs()
             && row.finding.story() != Story::Failures
             && current.title != told.title

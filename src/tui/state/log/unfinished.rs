@@ -16,6 +16,8 @@ pub(super) struct Told {
     /// The rows and consequences that it has had. The first is that of its entry.
     pub parts: Vec<Part>,
     pub level: Level,
+    /// The jobs that its entry counts.
+    pub jobs: u64,
     /// By the client's wall clock.
     pub began: DateTime<Utc>,
     /// By the monotonic clock.
