@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::problem::Problem;
-use crate::diagnosis::cause::answer::Blame;
+use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Rows, Verdict};
@@ -36,6 +36,14 @@ pub(crate) struct Blamed {
     pub oldest: Option<Level>,
     pub claims: Option<Level>,
     pub notify_queue: Option<Level>,
+}
+
+fn is_blamed(facts: Facts<'_>, cause: &Cause, lease: &Lease) -> bool {
+    if let Blame::InSlots(found) = &cause.blame {
+        return lease.job_type == found.runs.job_type;
+    }
+    let queue = cause.record.named_queue.as_deref();
+    queue.is_none() || lease.served_as(facts.sample.ways.workers_serve) == queue
 }
 
 fn raise(levels: &mut HashMap<String, Level>, name: String, level: Level) {
@@ -92,28 +100,17 @@ impl Blamed {
 
     /// Which leases count as stuck depends on what pgwake has seen before. Their cause doesn't, so it chooses where it can.
     fn settle_leases(&mut self, facts: Facts<'_>, rows: &[Problem]) {
-        let served = facts.sample.ways.workers_serve;
         let mut by_cause = HashSet::new();
         for cause in facts.causes().iter() {
-            let (level, job_type) = match &cause.blame {
-                Blame::InSlots(found) => {
-                    (self.types.get(&found.runs.job_type).copied(), Some(&found.runs.job_type))
+            let level = self.level_of(cause, rows);
+            if level <= Some(Level::Ok) {
+                continue;
+            }
+            for lease in facts.leases() {
+                if is_blamed(facts, cause, lease) {
+                    self.stuck = self.stuck.max(level);
+                    by_cause.insert(lease.id.clone());
                 }
-                Blame::OnlyStarts => {
-                    let tells_it = |row: &&Problem| {
-                        row.summary.waiting.as_ref().is_some_and(|it| it.named_queue == cause.served_as)
-                    };
-                    (rows.iter().filter(tells_it).map(Problem::level).max(), None)
-                }
-                _ => continue,
-            };
-            let is_blamed = |lease: &&Lease| match (job_type, cause.record.named_queue.as_deref()) {
-                (Some(name), _) => lease.job_type == *name,
-                (None, queue) => queue.is_none() || lease.served_as(served) == queue,
-            };
-            for lease in facts.leases().iter().filter(is_blamed).filter(|_| level > Some(Level::Ok)) {
-                self.stuck = self.stuck.max(level);
-                by_cause.insert(lease.id.clone());
             }
         }
         if !by_cause.is_empty() {
@@ -124,6 +121,18 @@ impl Blamed {
         }
         let marked = facts.leases().iter().filter(|lease| self.leases.contains(&lease.id));
         self.holders = marked.map(|lease| lease.holder.clone()).collect();
+    }
+
+    /// `None` unless the cause blames running jobs.
+    fn level_of(&self, cause: &Cause, rows: &[Problem]) -> Option<Level> {
+        let tells_it = |row: &&Problem| {
+            row.summary.waiting.as_ref().is_some_and(|it| it.named_queue == cause.served_as)
+        };
+        match &cause.blame {
+            Blame::InSlots(found) => self.types.get(&found.runs.job_type).copied(),
+            Blame::OnlyStarts => rows.iter().filter(tells_it).map(Problem::level).max(),
+            _ => None,
+        }
     }
 
     fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged, is_consequence: bool) {

@@ -271,18 +271,24 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
         (unknown(detail), three_facts(facts))
     } else if health.awaits_a_start {
         (answer("waiting", Reason::TooYoung, "waiting", detail), facts.waiting())
-    } else if let Some(seconds) =
-        empty_in_s(facts).filter(|_| has_backlog && facts.waits().longest_s > facts.shortest_patience(None))
+    } else if has_backlog
+        && facts.waits().longest_s > facts.shortest_patience(None)
+        && let Some(seconds) = empty_in_s(facts)
     {
-        let found = match seconds <= WORKED_OFF_WITHIN_S {
-            true if end.is_some() => answer("catching-up", Reason::NothingFound, "catching up", detail),
+        let is_soon = seconds <= WORKED_OFF_WITHIN_S;
+        let found = if is_soon && end.is_some() {
+            answer("catching-up", Reason::NothingFound, "catching up", detail)
+        } else if !is_soon && seconds > facts.longest_wait_limit() {
             // Its last jobs will be late.
-            false if seconds > facts.longest_wait_limit() => {
-                answer("waiting", Reason::TooYoung, "waiting", detail)
-            }
-            _ => answer("healthy", Reason::NothingFound, "healthy", detail),
+            answer("waiting", Reason::TooYoung, "waiting", detail)
+        } else {
+            answer("healthy", Reason::NothingFound, "healthy", detail)
         };
-        (found, Vec::from_iter([three_facts(facts)].into_iter().chain(end)).join(" · "))
+        let mut brief = three_facts(facts);
+        if let Some(end) = end {
+            brief += &format!(" · {end}");
+        }
+        (found, brief)
     } else {
         (answer("healthy", Reason::NothingFound, "healthy", detail), three_facts(facts))
     };

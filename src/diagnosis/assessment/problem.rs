@@ -135,25 +135,28 @@ impl Problem {
 
     /// What to do if no key is safe. A problem that's still pending asks for no restart.
     pub(crate) fn next_step(&self) -> Option<NextStep> {
-        match (&self.summary.step, self.stage) {
-            (Some(step), Stage::Open) | (Some(step @ NextStep::ReleaseIfGone { .. }), Stage::Pending) => {
-                Some(step.clone())
-            }
-            (_, Stage::Open | Stage::Pending | Stage::Unchecked) => {
-                Some(NextStep::Do(self.finding.step.to_owned()))
-            }
-            _ => None,
+        if !matches!(self.stage, Stage::Open | Stage::Pending | Stage::Unchecked) {
+            return None;
         }
+        if let Some(step) = &self.summary.step {
+            let is_release = matches!(step, NextStep::ReleaseIfGone { .. });
+            if self.stage == Stage::Open || self.stage == Stage::Pending && is_release {
+                return Some(step.clone());
+            }
+        }
+        Some(NextStep::Do(self.finding.step.to_owned()))
     }
 
     /// The next step for a person who has no key to press.
     pub(crate) fn describe_step(&self, facts: Facts<'_>) -> Option<String> {
-        let (summary, refused) = (&self.summary, &facts.sample.ways.refused);
         let step = self.next_step()?;
+        let summary = &self.summary;
+        let refused = &facts.sample.ways.refused;
         let may_release = !refused.contains(&JobAction::Release);
-        for remedy in
-            summary.remedies.iter().filter(|it| summary.is_safe(**it) && self.finding.remedies.contains(it))
-        {
+        for remedy in &summary.remedies {
+            if !summary.is_safe(*remedy) || !self.finding.remedies.contains(remedy) {
+                continue;
+            }
             match remedy {
                 Remedy::EndSession => {
                     return Some(format!("end the session with pid {}", summary.idle_session?));
@@ -227,8 +230,10 @@ pub(super) fn current(grounds: Grounds<'_>, ranked: &[(&'static Finding, Judged)
             });
         }
     }
-    for row in rows.iter_mut().filter(|row| row.summary.step.is_none()) {
-        row.summary.step = steps::by_cause(grounds, row.finding.kind, &row.summary).map(NextStep::Do);
+    for row in &mut rows {
+        if row.summary.step.is_none() {
+            row.summary.step = steps::by_cause(grounds, row.finding.kind, &row.summary).map(NextStep::Do);
+        }
     }
     rows
 }

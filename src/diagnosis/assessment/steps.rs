@@ -17,7 +17,8 @@ pub(super) fn by_cause(grounds: Grounds<'_>, kind: Kind, row: &Summary) -> Optio
     if !matches!(kind, Kind::Backlog | Kind::Standstill | Kind::UnservedType) {
         return None;
     }
-    let (causes, waiting) = (grounds.facts.causes(), row.waiting.as_ref()?);
+    let waiting = row.waiting.as_ref()?;
+    let causes = grounds.facts.causes();
     let cause = causes.iter().find(|cause| cause.served_as == waiting.named_queue)?;
     let step = match cause.blame {
         Blame::Workers { .. } => START_WORKERS,
@@ -37,9 +38,10 @@ pub(super) fn by_cause(grounds: Grounds<'_>, kind: Kind, row: &Summary) -> Optio
 }
 
 /// More workers would only fail more jobs, or wait for the same lock or limit.
-fn lacks_only_workers(Grounds { facts, verdicts, .. }: Grounds<'_>, cause: &Cause) -> bool {
-    let sample = facts.sample;
-    let has_other_problem = verdicts
+fn lacks_only_workers(grounds: Grounds<'_>, cause: &Cause) -> bool {
+    let sample = grounds.facts.sample;
+    let has_other_problem = grounds
+        .verdicts
         .all()
         .any(|(finding, judged)| judged.verdict == Verdict::Bad && finding.kind != Kind::Backlog);
     let do_jobs_fail = sample.activity.attempts.value().is_some_and(|attempts| {
@@ -50,7 +52,8 @@ fn lacks_only_workers(Grounds { facts, verdicts, .. }: Grounds<'_>, cause: &Caus
         || sample.activity.held_back.value().is_some_and(|held| !held.blocked.is_empty());
     let does_any_wait_for_lock =
         sample.sessions.value().is_some_and(|all| all.iter().any(|session| session.lock.is_some()));
-    cause.record.has_seen_work()
-        && cause.record.since_success_s() <= WORKS_WITHIN_S
-        && !(has_other_problem || do_jobs_fail || is_limited || does_any_wait_for_lock)
+    if has_other_problem || do_jobs_fail || is_limited || does_any_wait_for_lock {
+        return false;
+    }
+    cause.record.has_seen_work() && cause.record.since_success_s() <= WORKS_WITHIN_S
 }

@@ -30,8 +30,10 @@ pub(super) fn failed_first(line: Line<'_>) -> Option<Blame> {
 }
 
 fn first_failures(line: Line<'_>) -> Option<&FirstFailures> {
-    let is_their_line = line.record.named_queue.is_none() && line.is_late();
-    line.records.obstacles.failed_first.as_ref().filter(|_| is_their_line)
+    if line.record.named_queue.is_some() || !line.is_late() {
+        return None;
+    }
+    line.records.obstacles.failed_first.as_ref()
 }
 
 pub(super) fn do_failures_go_on(line: Line<'_>) -> bool {

@@ -237,28 +237,35 @@ impl Story {
     }
 }
 
-/// Where both blame the same culprit, they mark the same leases.
-fn have_same_leases(open: &Story, late: &Story) -> Outcome {
-    let [open, late] = [open, late].map(|story| story.watcher.assessment());
-    let culprit = |of: &Assessment| {
-        let types = BTreeSet::from_iter(of.blamed.types.keys().cloned());
-        (of.headline.level >= Level::Warn).then(|| (of.headline.headline.clone(), types))
-    };
-    let leases = |of: &Assessment| {
-        BTreeSet::from_iter(of.blamed.leases.iter().filter(|_| of.blamed.stuck > Some(Level::Ok)).cloned())
-    };
-    if culprit(&open).is_none() || culprit(&open) != culprit(&late) || leases(&open) == leases(&late) {
-        return Ok(());
+/// The verdict and the blamed types, if there's an alarm.
+fn culprit(of: &Assessment) -> Option<(&str, BTreeSet<&String>)> {
+    if of.headline.level < Level::Warn {
+        return None;
     }
-    Err(format!(
-        "{}: the open one marks {:?}, and the late one {:?}",
-        open.headline.headline,
-        leases(&open),
-        leases(&late)
-    ))
+    Some((&of.headline.headline, of.blamed.types.keys().collect()))
 }
 
-fn play(fault: Fault, mut world: World) -> Outcome {
+fn leases_in_colour(of: &Assessment) -> BTreeSet<&String> {
+    if of.blamed.stuck > Some(Level::Ok) { of.blamed.leases.iter().collect() } else { BTreeSet::new() }
+}
+
+/// Where both blame the same culprit, they mark the same leases. Returns how many those are.
+fn compare_leases(open: &Assessment, late: &Assessment) -> Result<usize, String> {
+    if culprit(open).is_none() || culprit(open) != culprit(late) {
+        return Ok(0);
+    }
+    let of_open = leases_in_colour(open);
+    let of_late = leases_in_colour(late);
+    if of_open != of_late {
+        let headline = &open.headline.headline;
+        return Err(format!("{headline}: the open one marks {of_open:?}, and the late one {of_late:?}"));
+    }
+    Ok(of_open.len())
+}
+
+/// Returns the most leases that both watchers have marked at one time.
+fn play(fault: Fault, mut world: World) -> Result<usize, String> {
+    let mut most_marked = 0;
     world.pass(FAULT_AT - 2 * MINUTE);
     let mut stories = vec![Story::open(world.now)];
     let mut fair = BTreeSet::new();
@@ -294,7 +301,9 @@ fn play(fault: Fault, mut world: World) -> Outcome {
         if let [open, late] = &stories[..]
             && world.now < FIX_AT
         {
-            have_same_leases(open, late).map_err(|what| format!("at {} s, {what}", world.now))?;
+            let marked = compare_leases(&open.watcher.assessment(), &late.watcher.assessment())
+                .map_err(|what| format!("at {} s, {what}", world.now))?;
+            most_marked = most_marked.max(marked);
         }
         if world.now > FIX_AT + MINUTE && !is_any_firing {
             break;
@@ -305,7 +314,14 @@ fn play(fault: Fault, mut world: World) -> Outcome {
             .has_one_end(fault, &world)
             .map_err(|what| format!("opened at {} s, {what}", story.opened_at))?;
     }
-    Ok(())
+    Ok(most_marked)
+}
+
+#[test]
+fn a_late_watcher_marks_the_leases_of_a_slow_type() {
+    let (fault, world) = Fault::draw(0).unwrap();
+    assert_eq!(fault, Fault::Of(Workers::Slow(200)));
+    assert_ne!(play(fault, world).unwrap(), 0);
 }
 
 #[test]
