@@ -145,6 +145,8 @@ fn wake_ups_that_were_read_late_get_no_time() {
     app.time_wake_ups_from(now_at(END as f64 - 5.5));
     let shown = rows(&app, (80, 24), now_at(END as f64 - 3.0));
     assert_eq!(row(&shown, "│ wake-ups ").matches('↓').count(), 1, "{shown:#?}");
+    let wide = rows(&app, (120, 36), now_at(END as f64 - 3.0));
+    assert!(!row(&wide, "│ wake-ups ").contains("1 wake-up"), "the sum would be too low: {wide:#?}");
 }
 
 #[test]

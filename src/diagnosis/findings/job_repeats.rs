@@ -11,7 +11,7 @@ use crate::text::{count, counted};
 finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
-    step: "read its worker's log",
+    step: "read the workers' log",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Specific,

@@ -18,7 +18,7 @@ use crate::text::age;
 finding! {
     name: "job-runs-long",
     title: "a job is stuck",
-    step: "check what its worker does",
+    step: "look for a dead or hung worker",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::LongRun,

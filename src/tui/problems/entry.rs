@@ -130,12 +130,12 @@ fn describe_time(ui: Ui<'_>, row: &Problem, columns: u16) -> Option<String> {
     let since = row.since?;
     let now = ui.app.server_now(ui.now);
     let start = ui.app.short_clock(since.at, now);
-    let mark = if since.or_earlier { "≤" } else { "" };
     Some(match row.until {
         Some(until) if since.or_earlier => format!("until {}", ui.app.short_clock(until, now)),
         Some(until) if ui.app.short_clock(until, now) == start => format!("at {start}"),
         Some(until) => format!("{start} to {}", ui.app.short_clock(until, now)),
         None if columns >= WIDE => since.describe(&start, now),
-        None => format!("since {mark}{start}"),
+        None if since.or_earlier => format!("{start} or earlier"),
+        None => format!("since {start}"),
     })
 }

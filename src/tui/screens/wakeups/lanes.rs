@@ -326,7 +326,9 @@ impl<'a> Lanes<'a> {
             cell.0 = u32::try_from(*wakeups).ok().and_then(|n| char::from_digit(n, 10)).unwrap_or('+');
         }
         row[..untimed].fill((' ', Role::Dim));
-        Lane { name: "wake-ups".to_owned(), rows: vec![row], total: counted(heard.iter().sum(), "wake-up") }
+        // The sum would lack the wake-ups from before the screen was opened.
+        let total = if untimed == 0 { counted(heard.iter().sum(), "wake-up") } else { String::new() };
+        Lane { name: "wake-ups".to_owned(), rows: vec![row], total }
     }
 
     /// A worker's bars are as high as the number of jobs that it holds.
