@@ -68,6 +68,9 @@ fn several_sessions_that_fit_are_all_named_and_none_is_selected() {
         assert_shows(&app, SMALL, &["pid 11 or 22 may be a listener"]);
         keys(&mut app, "5");
         assert_eq!(selected(&app), None);
+        keys(&mut app, "KK");
+        assert_eq!(selected(&app), None);
+        assert_shows(&app, SMALL, &["no row is selected"]);
         keys(&mut app, "jK");
         assert_shows(&app, (120, 36), &["It may be the wrong one", "pid 22"]);
     }

@@ -338,6 +338,10 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         let list = app.list();
         let table = app.table_mut(list);
         if table.selection.key().is_none() && !table.order.is_empty() {
+            if table.selection.is_cleared() {
+                notice(app, "no row is selected; move the cursor to one", now);
+                return None;
+            }
             // The selected row is gone. Never apply the action to its neighbour instead.
             move_cursor(app, 0);
             notice(app, "the selected row is gone; the next one is selected now", now);

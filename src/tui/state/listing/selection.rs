@@ -104,6 +104,10 @@ impl Selection {
         *self = Self { is_chosen: true, ..Self::default() };
     }
 
+    pub(crate) fn is_cleared(&self) -> bool {
+        self.is_chosen && self.key.is_none()
+    }
+
     /// Puts the cursor on this row, unless a person has put it somewhere.
     pub(super) fn rest_on(&mut self, row: usize, key: RowKey) {
         if !self.is_on_purpose() {
