@@ -91,6 +91,7 @@ fn a_killed_relays_job_says_when_another_takes_it() {
             rescuer.into_iter().for_each(|by| rescued_by(s, by));
         }));
         assert!(shown.contains(&format!("its lease ends in 40s, and {words}")), "{shown}");
+        assert!(shown.contains("wait for its lease to end"), "{shown}");
         assert!(!shown.contains("warns in") && !shown.contains("release"), "{shown}");
     }
 }
@@ -161,6 +162,27 @@ fn a_few_failures_that_keep_the_others_waiting_lead_with_the_level_of_the_harm()
     }
     let relay_has_died = verdict(&retrying_first(200, 8, 190.0, |_| {}));
     assert!(relay_has_died.lines().next().unwrap().contains("▲ no job starts"), "{relay_has_died}");
+}
+
+#[test]
+fn jobs_that_all_fail_at_the_front_are_not_blamed_one_by_one() {
+    let with_repeats = |jobs: u64, is_dated: bool| {
+        verdict(&retrying_first(100, jobs, 1.0, |s| {
+            let error = Some("broker unreachable".to_owned());
+            let job = Repeater { id: "7".to_owned(), attempts: 90, error, ..Repeater::default() };
+            s.activity.repeats = Reading::exact(Repeats { jobs, worst: vec![job] }, s.taken_at);
+            if !is_dated {
+                s.activity.failed_first =
+                    Some(FailedFirst { jobs, failed_within_s: Some(100.0), ..FailedFirst::default() });
+            }
+        }))
+    };
+    let open = with_repeats(8, true);
+    assert!(open.contains("▲ jobs fail") && !open.contains("coming back"), "{open}");
+    let late = with_repeats(8, false);
+    assert!(late.contains("▲ no job succeeds") && late.contains("check that error, then"), "{late}");
+    let one_bad_job = with_repeats(1, true);
+    assert!(one_bad_job.contains("a job keeps coming back"), "{one_bad_job}");
 }
 
 #[test]

@@ -139,8 +139,8 @@ impl Problem {
             return None;
         }
         if let Some(step) = &self.summary.step {
-            let is_release = matches!(step, NextStep::ReleaseIfGone { .. });
-            if self.stage == Stage::Open || self.stage == Stage::Pending && is_release {
+            let may_be_early = !matches!(step, NextStep::Do(_));
+            if self.stage == Stage::Open || self.stage == Stage::Pending && may_be_early {
                 return Some(step.clone());
             }
         }
@@ -169,7 +169,7 @@ impl Problem {
             }
         }
         Some(match step {
-            NextStep::Do(words) => words,
+            NextStep::Do(words) | NextStep::Wait(words) => words,
             NextStep::ReleaseIfGone { has_one_worker } if may_release => {
                 format!("{}release the jobs", NextStep::if_gone(has_one_worker))
             }

@@ -24,6 +24,7 @@ pub(super) fn by_cause(grounds: Grounds<'_>, kind: Kind, row: &Summary) -> Optio
         Blame::Workers { .. } => START_WORKERS,
         Blame::InSlots(_) | Blame::Slower(_) => "find out why that type is slow",
         Blame::Queue { .. } => "check that queue's workers",
+        Blame::FailedFirst(_) => "check that error, then the workers",
         Blame::Flood { .. } => "find out what adds these jobs",
         Blame::Nobody if kind == Kind::Backlog && lacks_only_workers(grounds, cause) => {
             if cause.grows {

@@ -5,6 +5,7 @@ use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::leases::{lost_runs, second_run};
 use crate::diagnosis::rule::remedy::{Remedy, can_give_up_running};
 use crate::diagnosis::rule::summary::Summary;
+use crate::model::constants::FEW_FAILED;
 use crate::model::{JobMatch, Repeater};
 use crate::text::{count, counted};
 
@@ -81,7 +82,12 @@ fn judge_attempts(facts: Facts<'_>) -> Judged {
         return Judged::without(reading, "attempts aren't counted");
     };
     let is_paused = |job: &Repeater| facts.pauses().iter().any(|pause| pause.covers(&job.job_type));
-    let is_excused = |job: &Repeater| is_paused(job) || job.backs_off && facts.succeeds(&job.job_type);
+    // While the first jobs all fail and none succeeds, a broker may be down. Giving them up would lose them.
+    let do_all_fail = facts.failed_first().is_some_and(|first| first.jobs >= FEW_FAILED);
+    let only_fails = |job: &Repeater| do_all_fail && job.error.is_some() && job.lost_runs == 0;
+    let is_excused = |job: &Repeater| {
+        is_paused(job) || only_fails(job) || job.backs_off && facts.succeeds(&job.job_type)
+    };
     let named: Vec<&Repeater> = repeats.worst.iter().filter(|job| !is_excused(job)).collect();
     let Some(first) = named.first() else {
         let are_all_listed = repeats.jobs <= repeats.worst.len() as u64;

@@ -69,7 +69,6 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     let may_hang = facts.is_expiry_a_consequence() && facts.about_missing_workers().is_none();
     let has_worker = facts.has_active_worker() || facts.has_worker_session() || may_hang;
     if facts.causes().first().is_some_and(|cause| matches!(cause.blame, Blame::FailedFirst(_))) {
-        row.step = Some(NextStep::Do("check that error, then the workers".to_owned()));
         return vec![row.without(Remedy::StartWorker)];
     }
     // A release doesn't free the slots of workers that hang. But a restart doesn't help if the server refuses their claims.

@@ -20,7 +20,7 @@ pub(super) fn for_stuck(facts: Facts<'_>, leases: &[&Lease]) -> NextStep {
     }
     if Takeover::of(facts, leases).is_some_and(Takeover::is_soon) {
         let lease = if leases.len() == 1 { "its lease" } else { "their leases" };
-        return NextStep::Do(format!("wait for {lease} to end"));
+        return NextStep::Wait(format!("wait for {lease} to end"));
     }
     let roster = facts.roster();
     let is_of_first = |lease: &&Lease| lease.holder == leases[0].holder && Holder::is_name(&lease.holder);

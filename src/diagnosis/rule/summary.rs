@@ -58,6 +58,8 @@ pub(crate) struct Summary {
 pub(crate) enum NextStep {
     /// A few words, where no key helps.
     Do(String),
+    /// Words for a problem that will end by itself. They can do no harm, so they also fit one that's pending.
+    Wait(String),
     /// Only a person can tell whether the holder is gone.
     ReleaseIfGone { has_one_worker: bool },
 }

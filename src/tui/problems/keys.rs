@@ -76,7 +76,7 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Ending {
     let words = match row.next_step() {
         None => return Ending::of_key(offer),
         Some(_) if offer.is_some_and(acts) => return Ending::of_key(offer),
-        Some(NextStep::Do(words)) => words,
+        Some(NextStep::Do(words) | NextStep::Wait(words)) => words,
         Some(NextStep::ReleaseIfGone { has_one_worker })
             if !usable(ui, &[Remedy::Release]).is_empty()
                 && (ui.app.list() == List::Problems || reaches(ui, row, Remedy::Release, false)) =>
