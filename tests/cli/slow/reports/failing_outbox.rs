@@ -36,6 +36,20 @@ async fn rows_with_an_error_page_as_failed_ones_do_and_are_listed() {
 }
 
 #[tokio::test]
+async fn the_last_error_is_forgotten_once_its_job_is_done() {
+    let keep_one = "delete from outbox where error is not null and id < (select max(id) from outbox where error is not null)";
+    let own = Own::new(&format!("{} {keep_one}; analyze", outbox("bigserial", 2))).await;
+    let config = own.profile(&patient_config(""));
+    let mut screen =
+        Screen::start(&[own.db.conninfo(), "--table", "outbox", "--config", &config], &[], (140, 36));
+    screen.wait_for("1 ready");
+    screen.press("2");
+    screen.wait_for("1 to be retried");
+    own.execute("update outbox set processed_at = now(), error = null where processed_at is null").await;
+    screen.wait("no retry", |text| text.contains("posted") && !text.contains("to be retried"));
+}
+
+#[tokio::test]
 async fn rows_that_were_put_aside_or_retried_by_a_person_are_no_failures() {
     let put_aside = "alter table outbox add archived_at timestamptz; update outbox set archived_at = now() where error is not null";
     for (attempts, change) in [(5, put_aside), (0, "")] {
