@@ -244,6 +244,12 @@ pub struct VacuumBlocker {
 }
 
 impl VacuumBlocker {
+    /// A transaction that has just begun isn't to blame. Its snapshot is as old as the oldest write in any database.
+    pub(crate) fn is_short(&self) -> bool {
+        const SHORT_S: f64 = 2.0;
+        self.kind == VacuumBlockerKind::Session && self.seconds.is_some_and(|seconds| seconds < SHORT_S)
+    }
+
     pub fn who(&self) -> String {
         match self.kind {
             VacuumBlockerKind::Session => locker_name(self.pid, None, &self.name),

@@ -26,7 +26,7 @@ use crate::estimate::{Counted, Estimator};
 use crate::model::constants::JUST_NOW_S;
 use crate::model::{
     Cost, Evidence, Limits, LockedRows, MissedRead, Reading, Roster, Sample, Subject, Trouble,
-    VacuumBlocker, VacuumBlockerKind, Vitals, WorkerRow,
+    VacuumBlocker, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{HistoryPoint, HistoryWatch, Queue, RowChanges};
@@ -51,8 +51,6 @@ const FIRST_LOCK_CHECKS: i64 = 20;
 const MAX_LOCK_CHECKS: i64 = 1000;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
-/// Minimum age in seconds before a transaction is blamed for dead rows.
-const MIN_BLOCKER_AGE_S: f64 = 2.0;
 
 /// Follows the server, its clients and the history of its tables from pass to pass.
 #[derive(Default)]
@@ -383,11 +381,8 @@ fn collect_evidence(
 
 /// The blocker that holds VACUUM back the furthest. Ignores short transactions and slots that only affect catalogs.
 fn oldest_blocker(blockers: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
-    let is_short = |blocker: &VacuumBlocker| {
-        blocker.kind == VacuumBlockerKind::Session && blocker.seconds.is_some_and(|s| s < MIN_BLOCKER_AGE_S)
-    };
     let keeps_rows = |blocker: &&VacuumBlocker| {
-        blocker.xids.is_some() && !blocker.about.ends_with(CATALOGS_ONLY) && !is_short(blocker)
+        blocker.xids.is_some() && !blocker.about.ends_with(CATALOGS_ONLY) && !blocker.is_short()
     };
     blockers.iter().filter(keeps_rows).max_by_key(|blocker| blocker.xids)
 }
@@ -468,6 +463,7 @@ fn stands_still(sample: &Sample) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::VacuumBlockerKind;
 
     #[test]
     fn the_oldest_blocker_is_named_regardless_of_its_kind() {

@@ -11,7 +11,7 @@ use crate::model::{
 use crate::text::{age, bytes_count, count, counted, fit, millis};
 use crate::tui::paint::{Badge, Piece};
 use crate::tui::state::lists::{ColumnName, List, SessionColumn};
-use crate::tui::state::sessions::{Held, SessionLine};
+use crate::tui::state::sessions::{Held, SessionLine, oldest_snapshot};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
@@ -105,7 +105,7 @@ fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
         return Some(vec![name, ui.piece(format!("— {why}"), Role::Unknown)]);
     }
     let line = ui.app.sessions().into_iter().find(|l| l.is_oldest)?;
-    let blocker = backlog.vacuum_blockers.value()?.first()?;
+    let blocker = oldest_snapshot(backlog.vacuum_blockers.value()?)?;
     let xids = count(blocker.xids?.unsigned_abs());
     let lasted = blocker.seconds.map_or_else(String::new, |s| format!(", {}", age(s)));
     let owner = match line.session() {

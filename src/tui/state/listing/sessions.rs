@@ -60,11 +60,16 @@ pub(in crate::tui::state) fn key_without_session(kind: VacuumBlockerKind, name: 
 /// A snapshot older than this many transactions is marked, because dead rows pile up behind it.
 const OLD_XIDS: i64 = 10_000;
 
+/// The blockers come oldest first.
+pub(crate) fn oldest_snapshot(blockers: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
+    blockers.iter().find(|blocker| blocker.xids >= Some(OLD_XIDS) && !blocker.is_short())
+}
+
 /// Builds the default order. Blockers of other sessions or of due jobs come first, each with its waiters below it. Next
 /// come sessions that hold up notifications, the remaining sessions, and snapshots without a session. A session with
 /// several blockers is listed below the first.
 fn build_tree(sessions: &[Session], vacuum_blockers: &[VacuumBlocker]) -> Vec<SessionLine> {
-    let oldest = vacuum_blockers.iter().find(|p| p.xids.is_some_and(|n| n >= OLD_XIDS)).map(blocker_key);
+    let oldest = oldest_snapshot(vacuum_blockers).map(blocker_key);
     let listed = |pid: i32| sessions.iter().position(|s| s.pid == pid);
     let others: Vec<&VacuumBlocker> = vacuum_blockers
         .iter()
@@ -204,6 +209,20 @@ mod tests {
     fn a_circle_of_waits_is_shown_once_and_ends() {
         let all = [session(1, &[2]), session(2, &[1]), session(3, &[3])];
         assert_eq!(outline(&build_tree(&all, &[])).len(), 3);
+    }
+
+    #[test]
+    fn a_statement_that_has_just_begun_is_not_blamed_for_its_old_snapshot() {
+        let blocker = |pid, seconds| VacuumBlocker {
+            kind: VacuumBlockerKind::Session,
+            pid: Some(pid),
+            xids: Some(50_000),
+            seconds: Some(seconds),
+            ..VacuumBlocker::default()
+        };
+        assert_eq!(build_tree(&[], &[blocker(1, 0.01)]), []);
+        let lines = build_tree(&[], &[blocker(1, 0.01), blocker(2, 600.0)]);
+        assert!(lines.len() == 1 && lines[0].is_oldest && lines[0].key() == RowKey::new(2), "{lines:?}");
     }
 
     #[test]
