@@ -127,7 +127,7 @@ fn write_problem(out: &mut String, label: &str, row: &Problem, now: DateTime<Utc
     };
     let _ = writeln!(out, "- {label}: {}{when}", quoted(&summary.title));
     if !summary.damage.is_empty() {
-        let _ = writeln!(out, "  - Damage: {}", quoted(&summary.damage));
+        let _ = writeln!(out, "  - Summary: {}", quoted(&summary.damage));
     }
     if let Some(error) = &summary.error {
         let _ = writeln!(out, "  - Error: {}", quoted(error));

@@ -11,7 +11,6 @@ use crate::postgres::Error;
 use crate::text::counted;
 
 const MOST_COUNTED: i64 = 10_000;
-const OTHER_STATE: &str = "in another state";
 
 pub(super) struct NearMisses {
     /// Such as `61 older jobs left alone: failed before 06:41:07`.
@@ -54,7 +53,8 @@ pub(super) async fn count(
         return Ok(None);
     }
     let states = BTreeSet::from_iter(others.iter().filter_map(|other| Some(other.job.state?.word())));
-    if why == OTHER_STATE && !states.is_empty() {
+    let is_by_state = action == JobAction::GiveUp && !only.has_failed && only.older_than_s.is_none();
+    if is_by_state && !states.is_empty() {
         why = Vec::from_iter(states).join(" or ");
     }
     let at_least = if found.more { "≥" } else { "" };
@@ -93,7 +93,7 @@ fn why_others_stay(only: &JobMatch) -> Option<&'static str> {
     match (only.state, only.older_than_s) {
         _ if only.is_unclaimable => None,
         (Some(_), Some(_)) => Some("not that late"),
-        (Some(_), None) => Some(OTHER_STATE),
+        (Some(_), None) => Some("in another state"),
         (None, _) => None,
     }
 }

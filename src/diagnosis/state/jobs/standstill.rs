@@ -79,7 +79,7 @@ pub(in crate::diagnosis) fn unusual_pause(facts: Facts<'_>, waited: f64) -> Opti
     (seconds >= patience).then_some(Standstill { seconds, is_proven })
 }
 
-/// ` · usual pause 2.0s`. It's the time between two starts, and no job's wait.
+/// ` · one usually starts within 2.0s`. It's the time between two starts, and no job's wait.
 pub(in crate::diagnosis) fn about_usual_pause(facts: Facts<'_>) -> String {
     facts
         .usual_pause()
