@@ -9,9 +9,11 @@ NAME = re.compile(r'^    name: "([^"]+)"', re.MULTILINE)
 #: A finding's usual title, and those for its special cases.
 TITLE = re.compile(r'\btitle(?:: | = )[^"\n]*"([^"]+)"')
 WORDS = FINDINGS.with_name("words") / "mod.rs"
+TITLE_OF_CAUSE = re.compile(r'Blame::.* => Some\("([^"]+)"\)')
 #: A cause gives its title to whichever finding leads. These findings state the same.
 TITLES_OF_CAUSES = {
     "jobs are stuck behind one type": "job-runs-long",
+    "no job succeeds": "stopped",
     "no worker serves one queue": "type-waits",
     "one queue stands still": "type-waits",
 }
@@ -26,8 +28,9 @@ def names_by_title() -> dict[str, str]:
             for title in TITLE.findall(source):
                 names[title] = name[1]
     assert names, f"no finding in {FINDINGS}"
-    for title in TITLES_OF_CAUSES:
-        assert f'"{title}"' in WORDS.read_text(), f"no title '{title}' in {WORDS}"
+    titles_of_causes = set(TITLE_OF_CAUSE.findall(WORDS.read_text()))
+    differing = (titles_of_causes - names.keys()) ^ TITLES_OF_CAUSES.keys()
+    assert not differing, f"TITLES_OF_CAUSES and {WORDS} differ in {differing}"
     return names | TITLES_OF_CAUSES
 
 
