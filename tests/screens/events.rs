@@ -1,9 +1,11 @@
 //! The Events screen tells a story of a few lines.
 
+use chrono::TimeDelta;
 use pgwake::model::*;
 use pgwake::tui::state::App;
 
 use super::fixtures::*;
+use super::starts::waiting;
 
 /// Oldest first, and without the names of the queues.
 fn story(app: &App) -> Vec<&str> {
@@ -60,6 +62,56 @@ fn a_problem_keeps_its_entry_only_if_it_returns_within_five_minutes() {
         story(&app),
         ["oldest ready job is late (2 times)", "healthy again, after 5m00s", "oldest ready job is late"]
     );
+}
+
+/// Opens during a standstill that turns critical at second 3. From `old_at` on, a lease is old enough to be blamed.
+fn story_of_a_hang(old_at: u64) -> Vec<String> {
+    let mut app = connected(setup());
+    for second in 1..60 {
+        let waited_s = 297.5 + second as f64;
+        let mut sample = waiting(second, 3, waited_s, waited_s as i64);
+        let at = sample.taken_at;
+        let since = Some(at - TimeDelta::seconds(if second < old_at { 1 } else { 100 }));
+        let lease = Lease {
+            id: "1".into(),
+            holder: "web".into(),
+            job_type: "mail".into(),
+            since,
+            ..Lease::default()
+        };
+        let holder = LibraryWorker {
+            name: "web".into(),
+            seen_at: at,
+            dead_after_s: 300.0,
+            ..LibraryWorker::default()
+        };
+        sample.library_workers = Reading::exact(vec![holder], at);
+        sample.leases = Reading::exact(vec![lease], at);
+        sample.counts.running = Reading::exact(1, at);
+        sample.flow.done = Reading::exact(0.0, at);
+        let mails =
+            TypeCount { job_type: "mail".into(), jobs: 3, edge: Some(waited_s), ..TypeCount::default() };
+        let mut backlog = Backlog::empty(&sample.queue, at);
+        backlog.ready = Reading::exact(ByType { types: vec![mails], ..ByType::default() }, at);
+        send(&mut app, second as f64, Message::Backlog(Box::new(backlog)));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
+    }
+    let screen = super::alerts::text(&app, 59.0, 120, 36);
+    assert!(screen.contains("✖ jobs are stuck behind one type"), "{screen}");
+    story(&app).into_iter().map(str::to_owned).collect()
+}
+
+#[test]
+fn a_culprit_that_shows_within_the_first_samples_names_the_entries() {
+    let named_at_once = story_of_a_hang(0);
+    assert_eq!(
+        named_at_once,
+        ["jobs are stuck behind one type: mail", "jobs are stuck behind one type: critical"]
+    );
+    assert_eq!(story_of_a_hang(11), named_at_once);
+    // What comes to light later may be news, so the past keeps its words.
+    let named_late = story_of_a_hang(50);
+    assert!(!named_late[0].contains("mail"), "{named_late:?}");
 }
 
 #[test]

@@ -87,6 +87,8 @@ impl Judgement<'_> {
         let part = |it: &Problem| Part { finding: it.finding, subject: it.summary.subject.clone() };
         Told {
             entry: 0,
+            critical_entry: None,
+            written: self.now.mono,
             title: row.summary.title.clone(),
             culprit: name_culprit(row).filter(|name| !row.summary.title.contains(name)),
             parts: row.with_consequences().map(part).collect(),
@@ -100,6 +102,10 @@ impl Judgement<'_> {
     fn start_of(&self, row: &Problem) -> Now {
         row.since.map_or(self.now, |since| moment(since.at, self.server_now, self.now))
     }
+}
+
+fn critical(problem: &str) -> String {
+    format!("{problem}: critical")
 }
 
 fn name_culprit(row: &Problem) -> Option<String> {
@@ -207,27 +213,44 @@ impl Log {
     /// A cause that comes to light gets an entry, but no other name for the same waiting jobs does.
     fn go_on(&mut self, judged: Judgement<'_>, row: &Problem, mut told: Told) -> Told {
         let current = judged.describe(row);
-        // Jobs turn out to be stuck one by one.
-        if row.finding.is_about_leases() && told.parts[0].is(row) && current.jobs > told.jobs {
-            told.jobs = current.jobs;
-            told.title.clone_from(&current.title);
-            told.culprit.clone_from(&current.culprit);
-            if let Some(line) = self.line_mut(told.entry) {
-                line.say(told.text());
-            }
-        }
         let is_new_cause = !row.finding.is_about_waiting_jobs()
             && row.finding.story() != Story::Failures
             && current.title != told.title
             && told.parts.iter().all(|part| part.finding != row.finding);
+        // Jobs turn out to be stuck one by one.
+        let has_more_jobs =
+            row.finding.is_about_leases() && told.parts[0].is(row) && current.jobs > told.jobs;
+        // Some evidence takes a few samples, such as the age of leases that record no start.
+        let finds_culprit = current.culprit.is_some()
+            && (told.culprit.is_none() || current.title != told.title)
+            && current.level >= told.level
+            && judged.now.mono <= told.written + TOGETHER;
+        if has_more_jobs || finds_culprit && !is_new_cause {
+            self.rename(&mut told, &current);
+        }
+        let turns_critical = current.level == Level::Critical && told.level < Level::Critical;
         if is_new_cause {
             self.add_problem(judged.queue, row, judged.now, &current.text());
-        } else if current.level == Level::Critical && told.level < Level::Critical {
-            let text = if current.title == told.title { current.title.clone() } else { current.text() };
-            self.add_problem(judged.queue, row, judged.now, &format!("{text}: critical"));
+        } else if turns_critical && current.title == told.title {
+            told.critical_entry =
+                Some(self.add_problem(judged.queue, row, judged.now, &critical(&told.title)));
+        } else if turns_critical {
+            self.add_problem(judged.queue, row, judged.now, &critical(&current.text()));
         }
         told.absorb(current);
         told
+    }
+
+    fn rename(&mut self, told: &mut Told, current: &Told) {
+        told.jobs = current.jobs;
+        told.title.clone_from(&current.title);
+        told.culprit.clone_from(&current.culprit);
+        if let Some(line) = self.line_mut(told.entry) {
+            line.say(told.text());
+        }
+        if let Some(line) = told.critical_entry.and_then(|entry| self.line_mut(entry)) {
+            line.say(critical(&told.title));
+        }
     }
 
     fn add_problem(&mut self, queue: &str, row: &Problem, when: Now, text: &str) -> u64 {

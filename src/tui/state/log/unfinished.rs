@@ -11,6 +11,10 @@ use crate::model::{ErrorDetails, Now, Role};
 #[derive(Clone, Debug)]
 pub(super) struct Told {
     pub entry: u64,
+    /// The entry that says, under the same title, that it became critical.
+    pub critical_entry: Option<u64>,
+    /// When it got its entry, by the monotonic clock.
+    pub written: Duration,
     pub title: String,
     pub culprit: Option<String>,
     /// The rows and consequences that it has had. The first is that of its entry.
