@@ -1,8 +1,9 @@
 //! What the workers' sessions and heartbeats add to a verdict.
 
 use chrono::{DateTime, TimeDelta, Utc};
+use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
-use pgwake::diagnosis::Level;
+use pgwake::diagnosis::{Level, Watch};
 use pgwake::model::*;
 use pgwake::tui::state::{Msg, update};
 
@@ -61,6 +62,30 @@ fn a_lock_that_is_older_than_all_sessions_warns_only_with_two_more_signs() {
     }
     let said = verdict(&after_deploy(true, 60.0));
     assert!(said.level == Level::Warn && said.brief.starts_with("its worker is probably gone"), "{said:?}");
+}
+
+#[test]
+fn a_short_look_waits_for_the_signs_that_it_lacks() {
+    let waits = |sample: Sample| {
+        let mut watch = Watch::new(Thresholds::default(), 30.0);
+        watch.observe(&sample, None);
+        watch.assessment(&sample).needs_longer_look
+    };
+    let mut saw_no_run = after_deploy(true, 60.0);
+    saw_no_run.activity.pace.as_mut().unwrap().runs.clear();
+    assert!(waits(saw_no_run));
+    assert!(waits(after_deploy(false, 60.0)));
+    // The job may take this long, whoever holds it.
+    assert!(!waits(after_deploy(false, 120.0)));
+    assert!(!waits(after_deploy(true, 120.0)));
+
+    // Only where other jobs come and go, a longer look can learn their usual time.
+    for (held_s, is_overtaken, expected) in [(320, true, true), (200, true, false), (320, false, false)] {
+        let mut sample =
+            with_lease(waiting(END, 0, 0.0, 1), RunClues { is_overtaken, ..RunClues::default() });
+        sample.leases.current_mut().unwrap()[0].since = Some(ago(held_s));
+        assert_eq!(waits(sample), expected, "{held_s} s, overtaken: {is_overtaken}");
+    }
 }
 
 #[test]

@@ -94,11 +94,13 @@ impl Health {
         }
     }
 
-    /// Whether a few more seconds may show that things are better than this level says.
+    /// Whether a few more seconds may change this level.
     pub(super) fn needs_longer_look(&self, facts: Facts<'_>, verdicts: &Verdicts, level: Level) -> bool {
         match level {
             Level::Ok | Level::Unknown => {
+                let mut judge = LeaseJudge::new(facts);
                 self.too_early().is_some()
+                    || facts.leases().iter().any(|lease| judge.may_prove_stuck(lease))
                     || matches!(why_wait_is_unknown(facts), Some(Trouble::NotApplicable(_)))
             }
             Level::Warn => {

@@ -68,7 +68,7 @@ pub(crate) struct Assessment {
     pub blamed: Blamed,
     /// The recurring jobs, worst first.
     pub schedules: Vec<Schedule>,
-    /// Whether a few more seconds may show that things are better than the headline says.
+    /// Whether a few more seconds may change the headline's level.
     pub needs_longer_look: bool,
 }
 

@@ -219,11 +219,28 @@ impl<'a> LeaseJudge<'a> {
         if !is_replaced {
             return None;
         }
-        let longest_s =
-            facts.run_limit(&lease.job_type).or(facts.flow_of(&lease.job_type).longest_run_s)?;
-        let seconds = longest_s.max(self.shortest_long_s);
+        let seconds = self.longest_run_s(lease)?.max(self.shortest_long_s);
         (lease.known_run_s(facts.sample.taken_at)? > seconds)
             .then_some(RunLimit { seconds, basis: Basis::ReplacedHolder })
+    }
+
+    /// Whether a few more samples may show that the job is stuck: by the usual time of its type, or by its holder's successors.
+    pub(in crate::diagnosis) fn may_prove_stuck(&mut self, lease: &'a Lease) -> bool {
+        let lacks_usual_time = lease.run.is_overtaken && self.uncompared_s(lease) >= Some(STOPPED_AFTER_S);
+        lacks_usual_time || self.may_prove_replaced(lease)
+    }
+
+    fn may_prove_replaced(&self, lease: &Lease) -> bool {
+        if self.roster.of_lease(lease).evidence != WorkerEvidence::OthersRestarted {
+            return false;
+        }
+        let allowed_s = self.longest_run_s(lease).unwrap_or(0.0).max(self.shortest_long_s);
+        lease.known_run_s(self.facts.sample.taken_at) > Some(allowed_s)
+            && self.limit_of_replaced(lease).is_none()
+    }
+
+    fn longest_run_s(&self, lease: &Lease) -> Option<f64> {
+        self.facts.run_limit(&lease.job_type).or(self.facts.flow_of(&lease.job_type).longest_run_s)
     }
 
     fn limit(&mut self, lease: &'a Lease, is_worker_alive: bool) -> Option<RunLimit> {
