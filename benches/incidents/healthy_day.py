@@ -70,7 +70,7 @@ def pause(stage: Stage) -> None:
     """Only where the library has such a function."""
     for word in ("pause", "resume"):
         if stage.library is PGWAKE:
-            stage.processes.run(word, ["pgwake", word, "--queue", "jobs", "mail", "--yes"])
+            stage.processes.run(word, ["pgwake", "job", word, "--queue", "jobs", "mail", "--yes"])
         elif stage.library is PG_BOSS:
             stage.processes.run(word, stage.library.driver_command(word, json.dumps("mail")))
         stage.wait(20)
