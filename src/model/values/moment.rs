@@ -1,6 +1,8 @@
 //! A point in time, as a person gives it, and what two of them mean as a range.
 
-use chrono::{DateTime, Local, NaiveTime, TimeDelta, TimeZone, Utc};
+use std::iter::successors;
+
+use chrono::{DateTime, Local, NaiveDate, NaiveTime, TimeDelta, TimeZone, Utc};
 use serde::{Deserialize, Serialize};
 
 /// From 17:00 to 09:00. A longer range across midnight is more likely one whose ends were swapped.
@@ -38,7 +40,8 @@ impl Moment {
             Self::At(at) => at,
             Self::Clock(time) => {
                 // A change to or from summer time may skip or repeat the time of a day.
-                for day in now.with_timezone(zone).date_naive().iter_days().rev().take(3) {
+                let today = now.with_timezone(zone).date_naive();
+                for day in successors(Some(today), NaiveDate::pred_opt).take(3) {
                     let found = zone.from_local_datetime(&day.and_time(time));
                     let both = [found.clone().latest(), found.earliest()];
                     if let Some(at) = both.into_iter().flatten().find(|at| *at <= now) {
