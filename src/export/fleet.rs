@@ -132,8 +132,8 @@ pub(crate) fn json(fleet: &Fleet, mono: Duration) -> Value {
 fn row_json(row: &QueueRow) -> Value {
     json!({
         "name": row.name,
-        "target": Some(&row.target).filter(|_| row.covers.is_empty()),
-        "queue": Some(&row.queue).filter(|_| row.kind == RowKind::Queue),
+        "target": row.covers.is_empty().then_some(&row.target),
+        "queue": (row.kind == RowKind::Queue).then_some(&row.queue),
         "covers": row.covers,
         "age_seconds": row.age_s,
         "diagnosis": diagnosis(&row.verdict),

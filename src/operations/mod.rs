@@ -64,7 +64,7 @@ const FOR_GOOD: u64 = u64::MAX;
 impl Stopper {
     /// Stops the current operation. The next one can run.
     pub fn stop(&self) {
-        let _ = self.stops.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |stops| stops.checked_add(1));
+        let _ = self.stops.try_update(Ordering::Relaxed, Ordering::Relaxed, |stops| stops.checked_add(1));
     }
 
     /// Stops the current operation and all later ones, so that nothing keeps running after the user quits.

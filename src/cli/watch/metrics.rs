@@ -37,10 +37,10 @@ pub struct MetricsArgs {
     pub allow_host: Vec<String>,
     /// Time between samples, 100ms to 1h. Scrapes in between get the newest sample [default: 5s, or a fleet's own].
     #[arg(long, value_name = "TIME", default_value = "5s", hide_default_value = true)]
-    #[arg(
-        default_value_if("fleet", ArgPredicate::IsPresent, AS_SET),
-        default_value_if("each_database", "true", AS_SET)
-    )]
+    #[arg(default_value_ifs([
+        ("fleet", ArgPredicate::IsPresent, AS_SET),
+        ("each_database", "true".into(), AS_SET),
+    ]))]
     pub interval: String,
     /// Print the metrics once and exit.
     #[arg(long, conflicts_with = "address")]

@@ -42,8 +42,8 @@ const CULPRITS: [fn(Line<'_>) -> Option<Blame>; 18] = [
     |line| line.records.obstacles.do_jobs_only_start.then_some(Blame::OnlyStarts),
     |line| problem(OtherProblem::LongRuns, problems::long_runs(line)),
     |line| {
-        Some(Blame::IdleWorkers { why: line.records.obstacles.why_workers_idle.clone()? })
-            .filter(|_| line.is_late())
+        let why = line.records.obstacles.why_workers_idle.clone()?;
+        line.is_late().then_some(Blame::IdleWorkers { why })
     },
     types::slower,
     types::flood,

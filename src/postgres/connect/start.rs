@@ -95,8 +95,7 @@ where
 {
     let is_encrypted = config.get_ssl_mode() != SslMode::Disable;
     let rests = Arc::<Rests>::default();
-    let socket =
-        Guarded::new(Resting::new(socket, rests.clone()), Some(rules.clone()).filter(|_| !is_encrypted));
+    let socket = Guarded::new(Resting::new(socket, rests.clone()), (!is_encrypted).then(|| rules.clone()));
     let config = config.clone();
     let (connection, logged_in) = Connection::start(rests, async move {
         let started = config.connect_raw(socket, Guarded::new(tls, Some(rules))).await;

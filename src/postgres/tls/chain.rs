@@ -21,19 +21,20 @@ use x509_cert::ext::pkix::{
 const NETSCAPE_TYPE: (ObjectIdentifier, u8) = (ObjectIdentifier::new_unwrap("2.16.840.1.113730.1.1"), 0x40);
 
 fn extension<'a, T: Decode<'a> + AssociatedOid>(tbs: &'a TbsCertificate) -> Result<Option<T>, Error> {
-    tbs.get::<T>().map(|found| found.map(|(_, value)| value)).map_err(|_| Error::BadDer)
+    tbs.get_extension::<T>().map(|found| found.map(|(_, value)| value)).map_err(|_| Error::BadDer)
 }
 
 /// Checks a chain that begins with the server's certificate and ends with a root.
 pub(super) fn check(chain: &[CertificateDer<'_>], now: UnixTime, revocation: bool) -> Result<(), Error> {
-    let parsed = chain.iter().map(|der| Certificate::from_der(der).map(|c| c.tbs_certificate));
+    let parsed = chain.iter().map(|der| Certificate::from_der(der).map(|c| c.tbs_certificate().clone()));
     let parsed: Vec<_> = parsed.collect::<Result<_, _>>().map_err(|_| Error::BadDer)?;
     for (depth, tbs) in parsed.iter().enumerate() {
         let issuer = parsed.get(depth + 1);
-        if issuer.is_some() && tbs.issuer == tbs.subject || !names_key_of(tbs, issuer.unwrap_or(tbs))? {
+        if issuer.is_some() && tbs.issuer() == tbs.subject() || !names_key_of(tbs, issuer.unwrap_or(tbs))? {
             return Err(Error::UnknownIssuer);
         }
-        let valid = tbs.validity.not_before.to_unix_duration()..=tbs.validity.not_after.to_unix_duration();
+        let valid =
+            tbs.validity().not_before.to_unix_duration()..=tbs.validity().not_after.to_unix_duration();
         if !valid.contains(&Duration::from_secs(now.as_secs())) {
             return Err(Error::InvalidCertValidity);
         }
@@ -60,8 +61,7 @@ pub(super) fn check(chain: &[CertificateDer<'_>], now: UnixTime, revocation: boo
 }
 
 fn find_in_subject(tbs: &TbsCertificate, kind: ObjectIdentifier) -> Option<&[u8]> {
-    let mut parts = tbs.subject.0.iter().flat_map(|parts| parts.0.iter());
-    parts.find(|part| part.oid == kind).map(|part| part.value.value())
+    tbs.subject().iter().find(|part| part.oid == kind).map(|part| part.value.value())
 }
 
 /// Whether the certificate's authorityKeyIdentifier, if it has one, is consistent with `issuer`.
@@ -69,15 +69,15 @@ fn names_key_of(tbs: &TbsCertificate, issuer: &TbsCertificate) -> Result<bool, E
     let Some(named) = extension::<AuthorityKeyIdentifier>(tbs)? else { return Ok(true) };
     let key = extension::<SubjectKeyIdentifier>(issuer)?;
     Ok(named.key_identifier.zip(key).is_none_or(|(named, key)| named == key.0)
-        && named.authority_cert_serial_number.is_none_or(|serial| serial == issuer.serial_number))
+        && named.authority_cert_serial_number.is_none_or(|serial| serial == *issuer.serial_number()))
 }
 
 /// Whether the key of a server's certificate may be used for TLS.
 fn may_serve(tbs: &TbsCertificate) -> Result<bool, Error> {
-    let is_rsa = tbs.subject_public_key_info.algorithm.oid == RSA_ENCRYPTION;
+    let is_rsa = tbs.subject_public_key_info().algorithm.oid == RSA_ENCRYPTION;
     let usable = extension::<KeyUsage>(tbs)?
         .is_none_or(|usage| usage.digital_signature() || is_rsa && usage.key_encipherment());
-    let old = tbs.extensions.iter().flatten().find(|extension| extension.extn_id == NETSCAPE_TYPE.0);
+    let old = tbs.extensions().into_iter().flatten().find(|extension| extension.extn_id == NETSCAPE_TYPE.0);
     let bits = old.map(|extension| extension.extn_value.as_bytes().last().copied().unwrap_or_default());
     Ok(usable && bits.is_none_or(|bits| bits & NETSCAPE_TYPE.1 != 0))
 }
@@ -95,9 +95,9 @@ fn may_sign(tbs: &TbsCertificate, between: usize, revocation: bool) -> Result<bo
 /// Whether the certificate has no subjectAltName and its common name is `host`. libpq accepts that, webpki doesn't.
 pub(super) fn has_common_name(der: &CertificateDer<'_>, host: &ServerName<'_>) -> bool {
     let Ok(certificate) = Certificate::from_der(der) else { return false };
-    let tbs = certificate.tbs_certificate;
-    matches!(extension::<SubjectAltName>(&tbs), Ok(None))
-        && find_in_subject(&tbs, COMMON_NAME)
+    let tbs = certificate.tbs_certificate();
+    matches!(extension::<SubjectAltName>(tbs), Ok(None))
+        && find_in_subject(tbs, COMMON_NAME)
             .is_some_and(|name| name.eq_ignore_ascii_case(host.to_str().as_bytes()))
 }
 

@@ -9,6 +9,7 @@ use std::time::SystemTime;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use webpki::{CertRevocationList, OwnedCertRevocationList};
+use x509_cert::certificate::Rfc5280;
 use x509_cert::crl::CertificateList;
 use x509_cert::der::Decode;
 
@@ -86,8 +87,9 @@ pub(super) fn read_revocation_lists(
         let pem = fs::read(path).map_err(|e| file_error(WHAT, path, e))?;
         for list in CertificateRevocationListDer::pem_slice_iter(&pem) {
             let list = list.map_err(|e| file_error(WHAT, path, e))?;
-            let times =
-                CertificateList::from_der(&list).map_err(|e| file_error(WHAT, path, e))?.tbs_cert_list;
+            let times = CertificateList::<Rfc5280>::from_der(&list)
+                .map_err(|e| file_error(WHAT, path, e))?
+                .tbs_cert_list;
             let (begin, end) =
                 (times.this_update.to_system_time(), times.next_update.map(SystemTime::from));
             if begin > now {

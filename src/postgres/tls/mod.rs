@@ -41,6 +41,10 @@ pub(super) fn connector(
     handshake: Handshake,
 ) -> Result<Connector, Error> {
     let tls = &conninfo.tls;
+    #[expect(
+        deprecated,
+        reason = "only aws-lc has post-quantum key exchange, and it adds a large C library to each build"
+    )]
     let mut provider = ring::default_provider();
     if handshake.is_probe {
         provider.kx_groups.extend(mismatch::LACKING_CURVES);

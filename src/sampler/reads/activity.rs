@@ -505,7 +505,7 @@ type StillCounts = [Option<u64>; 2];
 /// `None` if jobs wait or run, or if scheduled ones may become overdue without a change in the counts.
 fn still_counts(queue: &Queue, sample: &Sample) -> Option<StillCounts> {
     let counts = &sample.counts;
-    let moved = Some(&counts.scheduled).filter(|_| queue.ways().mover.is_some());
+    let moved = queue.ways().mover.is_some().then_some(&counts.scheduled);
     let mut active = [&counts.ready, &counts.running].into_iter().chain(&counts.blocked).chain(moved);
     let is_still = active.all(|count| count.current() == Some(&0));
     is_still.then(|| [&counts.scheduled, &counts.failed].map(|count| count.current().copied()))
