@@ -7,8 +7,8 @@ import os
 import runpy
 import sys
 
-if sys.version_info < (3, 11):  # noqa: UP036
-    sys.exit("run.sh: this needs python3, version 3.11 or newer")
+if sys.version_info < (3, 15):  # noqa: UP036
+    sys.exit("run.sh: this needs python3, version 3.15 or newer")
 
 folder, module = sys.argv[1:3]
 del sys.argv[1:3]

@@ -16,6 +16,12 @@ jobs:
         part: [lint, test, more, shifts, end-to-end]
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: rustup update stable
       - run: .ci/run ${{ matrix.part }}
   packages:
@@ -24,6 +30,9 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: rustup update stable && ./setup --ci
       - run: .ci/package --debug && .ci/try-packages
   macos:

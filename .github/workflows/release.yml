@@ -124,7 +124,7 @@ jobs:
         uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
           # Its npm can publish as a trusted publisher, without a token.
-          node-version: 24
+          node-version: 26
       - name: Publish the programs for npm before the package that depends on them
         if: matrix.registry == 'npm'
         run: |

@@ -48,6 +48,12 @@ jobs:
         with:
           go-version: stable
           cache: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: rustup update stable && ./setup --ci
       - run: tests/libraries/run --million procrastinate pgqueuer graphile-worker pg-boss river
       - run: tests/libraries/run --newest

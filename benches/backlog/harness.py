@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from itertools import takewhile
 from os import cpu_count
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import Self
 
 from benches.incidents.processes import APPLICATION, BrokenRun, Processes
 from benches.peers.server import Server
@@ -34,8 +34,6 @@ BELOW_VERDICT = re.compile("╭")
 EVIDENCE = re.compile(r"^ (\S+ in, \S+ done|catching up, empty in \S+)", re.MULTILINE)
 BEGAN = time.monotonic()
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 #: One line of a table, by column.
 Row = dict[str, str]
 
@@ -127,7 +125,9 @@ def headline(verdict: str) -> str:
     return verdict.split("  ")[0]
 
 
-def in_parallel(work: Callable[[Item], Result], items: Iterable[Item], threads: int | None = None) -> list[Result]:
+def in_parallel[Item, Result](
+    work: Callable[[Item], Result], items: Iterable[Item], threads: int | None = None
+) -> list[Result]:
     """Uses one thread for each core, unless `threads` says otherwise."""
     pool = ThreadPoolExecutor(threads or cpu_count())
     try:

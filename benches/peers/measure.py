@@ -70,11 +70,10 @@ class Bench:
     def driver(self, peer: Peer) -> list[str]:
         """The program that fills and drains for a peer."""
         node = self.cache / "node"
-        runtime = os.environ["PEERS_NODE"]
         return {
             "graphile_worker (crate)": [str(self.cache / "cargo/release/examples/drain-graphile-worker")],
-            "graphile-worker (npm)": [runtime, str(node / "graphile-worker.mjs")],
-            "pg-boss": [runtime, str(node / "pg-boss.mjs")],
+            "graphile-worker (npm)": ["node", str(node / "graphile-worker.mjs")],
+            "pg-boss": ["node", str(node / "pg-boss.mjs")],
             "pgqueuer": [sys.executable, str(HERE / "python/drain.py")],
             "River": [str(self.cache / "river/drain-river")],
             PLAIN_SQL: [sys.executable, str(HERE / "python/plain_sql.py")],

@@ -16,9 +16,9 @@ need() {
 }
 need cargo "pgwake and the graphile_worker crate are built with it"
 need npm "graphile-worker and pg-boss are installed with it"
-need python3 "it runs the benchmark and pgqueuer (3.11 or newer)"
-python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' || {
-    echo "run.sh: python3 has to be 3.11 or newer" >&2
+need python3 "it runs the benchmark and pgqueuer (3.15 or newer)"
+python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' || {
+    echo "run.sh: python3 has to be 3.15 or newer" >&2
     exit 1
 }
 
@@ -62,19 +62,9 @@ fi
 mkdir -p "$cache/node"
 cp "$here"/node/*.mjs "$here"/node/package.json "$here"/node/package-lock.json "$here"/node/.npmrc "$cache/node/"
 if ! cmp -s "$here/node/package-lock.json" "$cache/node/installed"; then
-    # The packages may need a newer Node.js than the installed one, so Node.js is one of the dependencies.
     (cd "$cache/node" && npm ci --silent)
     cp "$here/node/package-lock.json" "$cache/node/installed"
 fi
-node=${PEERS_NODE:-}
-for candidate in "$cache"/node/node_modules/node-linux-*/bin/node; do
-    if [[ -z $node && -x $candidate ]]; then node=$candidate; fi
-done
-node=${node:-$(command -v node)}
-"$node" -e 'const [a, b] = process.versions.node.split(".").map(Number); process.exit(a > 22 || (a === 22 && b >= 18) ? 0 : 1)' || {
-    echo "run.sh: $node is older than Node.js 22.18; name a newer one in PEERS_NODE" >&2
-    exit 1
-}
 
 if ! cmp -s "$here/python/requirements.txt" "$cache/python/installed"; then
     python3 -m venv --clear "$cache/python"
@@ -82,7 +72,7 @@ if ! cmp -s "$here/python/requirements.txt" "$cache/python/installed"; then
     cp "$here/python/requirements.txt" "$cache/python/installed"
 fi
 
-export PEERS_CACHE=$cache PEERS_NODE=$node PEERS_PGWAKE=$pgwake PYTHONDONTWRITEBYTECODE=1
+export PEERS_CACHE=$cache PEERS_PGWAKE=$pgwake PYTHONDONTWRITEBYTECODE=1
 caller=$PWD
 cd "$root"
 exec "$cache/python/bin/python" -m benches "$caller" peers.measure ${words[@]+"${words[@]}"}

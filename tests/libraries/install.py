@@ -148,27 +148,12 @@ class Python(Runtime):
     def interpreter(self) -> Command:
         return [str(self.home / "venv/bin/python"), "-B"]
 
-    def find_python(self) -> str | Path | None:
-        """A line such as `# python 3.12` in the manifest names the oldest that will do."""
-        least = re.search(r"^# python 3\.(\d+)", self.manifest(), re.MULTILINE)
-        if not least:
-            return sys.executable
-        candidates: list[str | Path] = [sys.executable, "python3.14", "python3.13", "python3.12"]
-        candidates += sorted(Path.home().glob(".pyenv/versions/*/bin/python3"))
-        for python in candidates:
-            if succeeds(python, "-c", f"import sys; sys.exit(sys.version_info < (3, {least[1]}))"):
-                return python
-        return None
-
-    def missing(self) -> str | None:
-        return None if self.find_python() else "it needs a newer Python"
-
     def unpin(self, manifest: str) -> str:
         """The newest release may need newer helpers, too."""
         return re.sub("==.*", "", manifest)
 
     def build(self) -> None:
-        run_step(self.home, self.find_python() or sys.executable, "-m", "venv", "venv")
+        run_step(self.home, sys.executable, "-m", "venv", "venv")
         pip = self.home / "venv/bin/pip"
         run_step(self.home, pip, "install", "-q", "--disable-pip-version-check", "-r", "requirements.txt")
 
@@ -181,8 +166,7 @@ class Node(Runtime):
     manifest_name = "package.json"
 
     def interpreter(self) -> Command:
-        """A recent enough Node.js is one of the packages."""
-        return [str(self.home / "node_modules/.bin/node")]
+        return ["node"]
 
     def missing(self) -> str | None:
         return None if shutil.which("npm") else "it needs npm"

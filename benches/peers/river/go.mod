@@ -1,6 +1,6 @@
 module drain-river
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/riverqueue/river v0.51.3

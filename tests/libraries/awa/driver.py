@@ -19,7 +19,7 @@ class Arguments:
     job: Fields
 
 
-async def handle(job: "awa.Job[Arguments]") -> None:
+async def handle(job: awa.Job[Arguments]) -> None:
     await run_job({"id": job.id, **job.args.job})
 
 

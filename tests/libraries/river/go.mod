@@ -1,8 +1,8 @@
 module peer
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/riverqueue/river v0.51.3
-	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.51.3
+	github.com/riverqueue/river v0.52.0
+	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.52.0
 )
