@@ -3,6 +3,7 @@
 //! A server only says "handshake failure". So pgwake shakes hands once more, and also offers the curves and kinds of
 //! key that it lacks. What the server picks then is the answer. That handshake can't succeed, and sends no login.
 
+use rustls::client::{KeyShareSelection, KeyShareSelector};
 use rustls::crypto::{ActiveKeyExchange, SupportedKxGroup};
 use rustls::{
     AlertDescription, CertificateError, NamedGroup, OtherError, PeerIncompatible, PeerMisbehaved,
@@ -76,6 +77,20 @@ pub(super) static LACKING_CURVES: [&dyn SupportedKxGroup; 3] = [
     &LackingCurve(NamedGroup::X448, "X448"),
     &LackingCurve(NamedGroup::X25519MLKEM768, "X25519MLKEM768"),
 ];
+
+/// Sends no key until the server has picked a curve. By default, rustls starts a post-quantum one unasked.
+#[derive(Debug)]
+pub(super) struct ServerPicks;
+
+impl KeyShareSelector for ServerPicks {
+    fn select_key_shares(
+        &self,
+        _: Option<usize>,
+        _: &[&'static dyn SupportedKxGroup],
+    ) -> KeyShareSelection {
+        KeyShareSelection::new()
+    }
+}
 
 #[derive(Debug)]
 struct LackingCurve(NamedGroup, &'static str);

@@ -46,7 +46,8 @@ pub(super) fn connector(
         reason = "only aws-lc has post-quantum key exchange, and it adds a large C library to each build"
     )]
     let mut provider = ring::default_provider();
-    if handshake.is_probe {
+    let is_probe = handshake.is_probe;
+    if is_probe {
         provider.kx_groups.extend(mismatch::LACKING_CURVES);
     }
     let provider = Arc::new(provider);
@@ -85,6 +86,9 @@ pub(super) fn connector(
         Some(key) => builder.with_client_cert_resolver(Arc::new(identity::Identity { key, was_sent })),
         None => builder.with_no_client_auth(),
     };
+    if is_probe {
+        config.kx_selector = &mismatch::ServerPicks;
+    }
     config.enable_sni = tls.sends_name;
     if tls.is_direct {
         config.alpn_protocols = vec![b"postgresql".to_vec()];
