@@ -42,6 +42,10 @@
 // The worker alone needs only a part of the modules that it shares with the program.
 #![cfg_attr(not(feature = "program"), allow(dead_code, unused_imports, unused_macros))]
 
+// Cargo.toml says why the program depends on it. Without this line, cargo warns that it's unused.
+#[cfg(feature = "program")]
+use visibility as _;
+
 pub mod config;
 pub mod model;
 pub mod postgres;
