@@ -7,7 +7,7 @@
 //! 2. Jobs are *missing* if there are fewer ready ones, and fewer in all states but done.
 //! 3. The missing jobs that no success of that time explains were dropped. Jobs that arrived meanwhile hide as many.
 //!
-//! Example: 6,000 jobs wait. Three seconds later 298 do, and two have succeeded. So the others were dropped.
+//! Example: 6,000 jobs wait. Three seconds later 298 do, and two have succeeded. So 5,700 were dropped.
 
 use std::collections::VecDeque;
 
@@ -34,6 +34,8 @@ pub(super) struct Dropped {
     /// Oldest first.
     earlier: VecDeque<Counted>,
     last_at: Option<DateTime<Utc>>,
+    /// The sum of the drops that followed each other while they were recent.
+    jobs: u64,
 }
 
 impl Dropped {
@@ -47,12 +49,17 @@ impl Dropped {
         let known_s =
             record.reach_s.map_or(COMPARED_FOR_S, |reach_s| (reach_s - SLACK_S).min(COMPARED_FOR_S));
         self.earlier.retain(|then| (0.0..=known_s).contains(&seconds_between(then.at, now.at)));
-        let lacks_jobs_of = |then: &Counted| {
+        let dropped_since = |then: &Counted| {
             let missing = then.ready.saturating_sub(now.ready).min(then.undone.saturating_sub(now.undone));
-            missing >= FEWEST + succeeded_within(seconds_between(then.at, now.at) + SLACK_S) * 3 / 2
+            let seconds = seconds_between(then.at, now.at);
+            // The slack decides whether any were dropped, and doesn't change their number.
+            let are_too_many = missing >= FEWEST + succeeded_within(seconds + SLACK_S) * 3 / 2;
+            are_too_many.then(|| missing - succeeded_within(seconds))
         };
-        if self.earlier.back().is_some_and(lacks_jobs_of) || self.earlier.front().is_some_and(lacks_jobs_of)
+        if let Some(jobs) =
+            self.earlier.back().into_iter().chain(self.earlier.front()).find_map(dropped_since)
         {
+            self.jobs = self.recent_jobs(now.at).unwrap_or(0) + jobs;
             self.last_at = Some(now.at);
             self.earlier.clear();
         }
@@ -62,6 +69,10 @@ impl Dropped {
     /// Whether the counts of the last minutes say nothing about work.
     pub(super) fn is_recent(&self, now: DateTime<Utc>) -> bool {
         self.last_at.is_some_and(|at| seconds_between(at, now) < STOPPED_AFTER_S)
+    }
+
+    pub(super) fn recent_jobs(&self, now: DateTime<Utc>) -> Option<u64> {
+        self.is_recent(now).then_some(self.jobs)
     }
 }
 
@@ -85,7 +96,7 @@ mod tests {
     use crate::model::{Attempts, Reading};
 
     /// 6,000 jobs wait, and then these numbers.
-    fn were_dropped(ready: u64, scheduled: u64, successes: u64) -> bool {
+    fn dropped_jobs(ready: u64, scheduled: u64, successes: u64) -> Option<u64> {
         let mut dropped = Dropped::default();
         for (second, ready, scheduled) in [(0, 6_000, 0), (3, ready, scheduled)] {
             let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
@@ -98,17 +109,18 @@ mod tests {
             sample.activity.attempts = Reading::exact(record, at);
             dropped.update(&sample, |_| successes);
         }
-        dropped.last_at.is_some()
+        assert_eq!(dropped.recent_jobs(DateTime::UNIX_EPOCH + TimeDelta::minutes(6)), None);
+        dropped.recent_jobs(DateTime::UNIX_EPOCH + TimeDelta::minutes(4))
     }
 
     #[test]
     fn the_example() {
-        assert!(were_dropped(298, 0, 2));
+        assert_eq!(dropped_jobs(298, 0, 2), Some(5_700));
     }
 
     #[test]
     fn jobs_that_succeeded_or_were_put_off_were_not_dropped() {
-        assert!(!were_dropped(298, 0, 5_690));
-        assert!(!were_dropped(298, 5_700, 2));
+        assert_eq!(dropped_jobs(298, 0, 5_690), None);
+        assert_eq!(dropped_jobs(298, 5_700, 2), None);
     }
 }

@@ -139,6 +139,7 @@ impl Progress {
             pace.unheard_job = self.line.find_unheard(sample);
         }
         self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
+        pace.dropped = self.dropped.recent_jobs(sample.taken_at);
         pace.shrinks_by = self.shrinks_by(sample, &change, ends);
         pace.late_since = self.late_since(sample, limit_s);
         sample.activity.pace = Some(pace.clone());

@@ -43,6 +43,17 @@ fn verdict_with_types(sample: &Sample, types: Vec<TypeCount>) -> Diagnosis {
     tracker.diagnose(sample)
 }
 
+#[test]
+fn the_verdict_tells_of_jobs_that_left_without_running() {
+    for (ready, waited_s) in [(0, 0.0), (298, 900.0)] {
+        let mut sample = waiting(END, ready, waited_s, 1);
+        assert!(!verdict(&sample).detail.contains("without running"));
+        sample.activity.pace.as_mut().unwrap().dropped = Some(5_698);
+        let said = verdict(&sample);
+        assert!(said.detail.contains("about 5,700 jobs left without running"), "{said:?}");
+    }
+}
+
 fn standstill(sessions: WorkerSessions, may_disconnect: bool) -> &'static str {
     let mut sample = waiting(END, 3, 70.0, 70);
     sample.ways.may_disconnect = may_disconnect;

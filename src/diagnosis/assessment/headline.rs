@@ -17,7 +17,7 @@ use crate::diagnosis::state::wake_ups::missing_link::{
 use crate::diagnosis::views::shown_facts::first_facts;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S, WORKED_OFF_WITHIN_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Reading, Sample, Trouble};
-use crate::text::{age, ago, clean, rate};
+use crate::text::{age, ago, clean, counted, rate};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnosis {
@@ -107,6 +107,10 @@ pub(super) fn diagnose(
     {
         found.notes.insert(0, note);
     }
+    if let Some(note) = about_dropped_jobs(facts) {
+        found.detail += &format!(" · {note}");
+        found.notes.insert(0, note);
+    }
     if let Some(assumption) = &health.assumptions {
         found.detail += &format!(" · {assumption}");
         let ways = &facts.sample.ways;
@@ -137,6 +141,14 @@ pub(super) fn diagnose(
     }
     found.detail = format!("{paused} · {}", found.detail);
     found
+}
+
+fn about_dropped_jobs(facts: Facts<'_>) -> Option<String> {
+    let jobs = facts.sample.activity.pace.as_ref()?.dropped?;
+    // The counts and the ends aren't of the same instant, so only the first digits are known.
+    let step = 10_u64.pow(jobs.max(1).ilog10().saturating_sub(1));
+    let rounded = jobs.saturating_add(step / 2) / step * step;
+    Some(format!("about {} left without running", counted(rounded, "job")))
 }
 
 pub(in crate::diagnosis) fn describe_pauses(facts: Facts<'_>) -> Option<String> {

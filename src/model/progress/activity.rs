@@ -484,6 +484,9 @@ pub struct Pace {
     /// Jobs per second by which the backlog has been worked off in the last minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shrinks_by: Option<f64>,
+    /// About this many waiting jobs have lately left the table without running.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dropped: Option<u64>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
     /// Leases that pgwake saw come and go, by type.
