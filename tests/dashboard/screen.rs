@@ -203,9 +203,11 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     });
     server.start_again().unwrap();
     screen.wait_for("● pgwake listens");
-    screen.wait("live again", |t| t.contains("notify buffer 0%") && !t.contains("disconnected"));
+    // A read that the stop cut off keeps that word in the events below the verdict.
+    let is_connected = |text: &str| !text.split('╭').next().unwrap().contains("disconnected");
+    screen.wait("live again", |t| t.contains("notify buffer 0%") && is_connected(t));
     server.stop_only(Halt::Immediate).unwrap();
-    screen.wait("the second loss", |t| t.contains("disconnected") && !t.contains("● pgwake listens"));
+    screen.wait("the second loss", |t| !is_connected(t) && !t.contains("● pgwake listens"));
     screen.press("q");
     let (code, took) = screen.end();
     assert_eq!(code, 0);
