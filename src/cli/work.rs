@@ -18,7 +18,7 @@ use crate::postgres::Backoff;
 use crate::queue::QueueError;
 use crate::text::{count, counted, parse_time};
 use crate::tui::terminal;
-use crate::worker::{self, Brake, Ending, Policy, Stop, Summary, WorkerError};
+use crate::worker::{self, Brake, Ending, Policy, Refuses, Stop, Summary, WorkerError};
 use crate::{config, export, sampler};
 
 #[derive(Debug, Args)]
@@ -136,8 +136,10 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
         return Err(unnamed_queue::refusal(&options).await);
     }
     let brake = if args.until_empty { Brake::Drain } else { Brake::Service };
+    let refuses = if args.until_empty { Refuses::AllHarms } else { Refuses::CancelMarks };
     let jobs_at_once = args.concurrency.is_some().then_some(settings.concurrency);
-    let policy = Policy::of_guest(brake, &found.handling, jobs_at_once, &mut settings);
+    let policy =
+        Policy { refuses, ..Policy::of_guest(brake, &found.handling, jobs_at_once, &mut settings) };
     let setup = worker::Setup {
         name,
         conninfo: options.conninfo()?,
@@ -150,25 +152,45 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let queues = configured_queues(connect, &found.handling);
     let worker =
         Worker { setup, queues, policy, handler, sink: log_events(writer.clone()), writer: writer.clone() };
-    let Ending { summary, trouble } = worker.run().await?;
+    let Ending { summary, trouble, failing_queue } = worker.run().await?;
     let line = totals(&summary, prunes);
     writer.write(move || drop(print(&line)));
     writer.flush();
+    let see_failures = |queue: &str| {
+        let same_queue = hints::same_queue(connect, worker.setup.conninfo.settings(), queue);
+        format!("to see the failures, and how to retry them: `pgwake job failures{same_queue}`")
+    };
     if let Some(trouble) = trouble {
         let mut notes = Vec::new();
         if let WorkerError::UnfitQueue(queue, _) = &trouble
             && summary.failed > 0
         {
-            let same_queue = hints::same_queue(connect, worker.setup.conninfo.settings(), queue);
-            notes.push(format!(
-                "to see the failures, and how to retry them: `pgwake job failures{same_queue}`"
-            ));
+            notes.push(see_failures(queue));
         }
         return Err(Failure { notes, ..Failure::failed(trouble) });
     }
-    match what_is_left(&summary, worker.setup.until_empty) {
-        Some(why) => Err(Failure { code: JOBS_LEFT, ..Failure::failed(why) }),
-        None => Ok(()),
+    if let Some(why) = what_is_left(&summary, worker.setup.until_empty) {
+        return Err(Failure { code: JOBS_LEFT, ..Failure::failed(why) });
+    }
+    match what_has_failed(&summary) {
+        Some(why) if worker.setup.until_empty => {
+            let notes = Vec::from_iter(failing_queue.as_deref().map(see_failures));
+            Err(Failure { notes, ..Failure::failed(why) })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// A job that waits for another attempt is no failure of the drain, unless no job has succeeded.
+fn what_has_failed(summary: &Summary) -> Option<String> {
+    match summary.failed_for_good {
+        0 if summary.failed == 0 || summary.done > 0 => None,
+        0 => Some(format!(
+            "{} failed, and no job was done",
+            counted(summary.failed.unsigned_abs(), "attempt")
+        )),
+        1 => Some("1 job has failed for good".to_owned()),
+        jobs => Some(format!("{} jobs have failed for good", count(jobs))),
     }
 }
 

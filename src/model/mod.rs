@@ -56,7 +56,7 @@ pub(crate) use values::moment::{clock_span, end_after, start_before};
 pub(crate) use workers::row_locks::{RetakenJob, RowLocks};
 #[cfg_attr(feature = "internals", visibility::make(pub))]
 pub(crate) use {
-    actions::drain::{ColumnChange, DrainEvent, FirstJob, WorkReview},
+    actions::drain::{ColumnChange, DrainEvent, FirstJob, LikelyHarm, WorkReview},
     actions::{operation::*, table_reading::*},
     jobs::job_list::{JobList, JobQuery},
     jobs::job_match::JobMatch,

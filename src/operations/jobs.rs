@@ -87,7 +87,10 @@ impl Operator {
                 return Err(Error::NotApplicable(format!("can't {} yet: {why}", action.word())).into());
             }
             Some(review) => {
-                preview.differences.clone_from(&review.warnings);
+                preview.differences = review.harms.into_iter().map(|harm| harm.text).collect();
+                if !preview.differences.is_empty() && preview.typed_confirmation.is_none() {
+                    preview.ask_to_type();
+                }
                 preview.warnings.extend(review.warnings.into_iter().chain(review.unchecked));
             }
             None => preview.warnings.extend(caveats::comparison(queue, action, &preview.jobs)),

@@ -50,7 +50,7 @@ pub(crate) use finishing::inflight::time_asleep;
 pub(crate) use opening::Scope;
 use opening::{Opened, announce, open};
 use policy::Concurrency;
-pub(crate) use policy::{Brake, Policy};
+pub(crate) use policy::{Brake, Policy, Refuses};
 #[cfg_attr(feature = "internals", visibility::make(pub))]
 pub(crate) use running::{
     exec::{Exec, ExecError},
@@ -89,6 +89,8 @@ pub struct Summary {
     pub done: i64,
     /// Failed attempts.
     pub failed: i64,
+    /// Jobs that have used up their last attempt.
+    pub failed_for_good: u64,
     /// Jobs whose lease was lost, for example to another worker after it expired.
     pub lost: i64,
     /// How many times jobs were deferred without counting the attempt.
@@ -103,7 +105,7 @@ pub struct Summary {
     /// has taken over don't count.
     pub left_running: u64,
     /// Up to this many jobs may still be marked as running for this worker, and it couldn't find out which. That happens
-    /// if the answer to a claim gets lost.
+    /// if the answer to a claim gets lost, and after a fail-over or a restore, which may lose recorded results.
     pub unknown: u64,
     /// With [`Setup::until_empty`]: due jobs that are left, because PostgreSQL refuses their claim, the handler doesn't
     /// know their type, they have no attempt left, or the worker was stopped.
@@ -116,6 +118,7 @@ impl Summary {
     pub(crate) fn add(&mut self, later: &Self) {
         self.done += later.done;
         self.failed += later.failed;
+        self.failed_for_good += later.failed_for_good;
         self.lost += later.lost;
         self.deferred += later.deferred;
         self.pruned += later.pruned;
@@ -133,6 +136,8 @@ pub(crate) struct Ending {
     pub summary: Summary,
     /// Why it has stopped by itself.
     pub trouble: Option<WorkerError>,
+    /// The first queue in which a job has failed.
+    pub failing_queue: Option<String>,
 }
 
 impl Ending {
@@ -363,6 +368,10 @@ pub(crate) async fn run_on(
     run.trial = scope.is_trial.then(running::trial::Trial::default);
     run.changes = changes;
     run.brake = scope.policy.brake;
+    if reviews.iter().any(|review| review.harms.iter().any(|harm| harm.is_cancel_mark)) {
+        // A person has accepted it.
+        run.refuses = Refuses::Nothing;
+    }
     let tallies = scope.tallies.cloned().unwrap_or_default();
     for served in &mut run.served {
         if served.queue.profile().is_hand_written() {

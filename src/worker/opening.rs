@@ -43,7 +43,7 @@ pub(super) struct Opened {
 pub(super) async fn open(
     session: &Session,
     setup: &Setup,
-    Scope { names, is_trial, policy: Policy { concurrency, .. }, .. }: Scope<'_>,
+    Scope { names, is_trial, policy: Policy { concurrency, refuses, .. }, .. }: Scope<'_>,
     handler: &dyn AnyHandler,
     sink: &dyn MessageSink,
 ) -> Result<Opened, WorkerError> {
@@ -83,6 +83,15 @@ pub(super) async fn open(
         };
         if let Some(why) = review.refusal {
             return Err(WorkerError::UnfitQueue(review.queue, why));
+        }
+        let harms: Vec<&str> = review
+            .harms
+            .iter()
+            .filter(|harm| refuses.includes(harm))
+            .map(|harm| harm.text.as_str())
+            .collect();
+        if !harms.is_empty() {
+            return Err(WorkerError::UnfitQueue(review.queue, harms.join(". Also, ")));
         }
         review.warnings.extend(support.and_then(|support| support.warning));
         if has_rows {

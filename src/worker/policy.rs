@@ -2,6 +2,7 @@
 
 #[cfg(feature = "program")]
 use crate::config::{Handling, WorkerSettings};
+use crate::model::LikelyHarm;
 
 /// The default is that of an embedded worker, whose program has chosen its settings.
 #[derive(Clone, Copy, Debug, Default)]
@@ -10,6 +11,24 @@ pub(crate) struct Policy {
     /// Whether it looks at the table every second, until it has heard a wake-up.
     pub polls: bool,
     pub brake: Brake,
+    pub refuses: Refuses,
+}
+
+/// The differences from the application's rows at which a worker doesn't start, although each might be intended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Refuses {
+    /// The dashboard asks instead.
+    Nothing,
+    /// The other differences depend on the rows of the moment, and a service must be able to restart.
+    #[default]
+    CancelMarks,
+    AllHarms,
+}
+
+impl Refuses {
+    pub(super) fn includes(self, harm: &LikelyHarm) -> bool {
+        self == Self::AllHarms || self == Self::CancelMarks && harm.is_cancel_mark
+    }
 }
 
 /// Where the setting `concurrency` counts on hand-written tables. Elsewhere, jobs run one at a time and keep their order.
@@ -29,7 +48,8 @@ pub(crate) enum Brake {
     None,
     /// After five failed runs in a row, in the queue or in one type, and when five jobs have failed for good.
     Drain,
-    /// After five different jobs have failed with no success between them. One bad job or type doesn't end a service.
+    /// It pauses after five different jobs have failed with no success between them, and stops once five of the
+    /// jobs that it then tries have failed for good.
     Service,
 }
 
@@ -50,6 +70,6 @@ impl Policy {
                 Concurrency::Everywhere
             }
         };
-        Self { concurrency, polls: !handling.is_fallback_set, brake }
+        Self { concurrency, polls: !handling.is_fallback_set, brake, refuses: Refuses::default() }
     }
 }

@@ -17,11 +17,12 @@ use tokio::time::{sleep, sleep_until};
 use super::changes::catalog_check::CatalogCheck;
 use super::changes::history_check::HistoryCheck;
 use super::claiming::budget::Budget;
+use super::claiming::outage::Outage;
 use super::claiming::suspects::Suspects;
 use super::finishing::inflight::{InFlight, Key, time_asleep};
 use super::finishing::results::Deferrals;
 use super::finishing::unfinished::Unfinished;
-use super::policy::Brake;
+use super::policy::{Brake, Refuses};
 use super::reporting::heartbeat::{Heartbeat, read_paused};
 use super::reporting::stats::Pace;
 use super::row_lock::Interruption;
@@ -80,6 +81,8 @@ pub(super) struct Run {
     pub(super) trial: Option<Trial>,
     pub(super) changes: CatalogCheck,
     pub(super) brake: Brake,
+    /// When it opens a table again, after a migration.
+    pub(super) refuses: Refuses,
     trouble: Option<Trouble>,
 }
 
@@ -135,6 +138,7 @@ impl Run {
             trial: None,
             changes: CatalogCheck::default(),
             brake: Brake::default(),
+            refuses: Refuses::default(),
             trouble: None,
         }
     }
@@ -146,6 +150,7 @@ impl Run {
         if let Err(panic) = drained {
             resume_unwind(panic);
         }
+        self.check_history_at_end().await;
         self.check_lost_jobs(&mut summary).await;
         summary.unknown += self.count_jobs_of_lost_claims().await;
         if self.setup.until_empty {
@@ -164,7 +169,9 @@ impl Run {
         self.sessions.close().await;
         let done = summary.done.unsigned_abs();
         let trouble = self.trouble.take().map(|trouble| self.report_trouble(trouble, done));
-        Ending { summary, trouble }
+        let failing =
+            self.served.iter().find(|s| s.failed_for_good > 0 || s.stats.counters.jobs_failed > 0);
+        Ending { summary, trouble, failing_queue: failing.map(|served| served.queue.name().to_owned()) }
     }
 
     fn report_trouble(&self, Trouble { queue, mut why, failure }: Trouble, done: u64) -> WorkerError {
@@ -372,6 +379,7 @@ impl Run {
         for served in &self.served {
             sooner(served.debounce.due());
             sooner(served.next_poll());
+            sooner(served.outage.as_ref().and_then(Outage::rest_until));
             sooner(served.next_scan().map(|(at, _)| at));
         }
         if self.budget.is_waiting() && self.served.iter().any(|s| s.scan.is_some()) {

@@ -9,6 +9,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::claiming::outage::Outage;
 use super::finishing::drain_tally::DrainTally;
 use super::finishing::streaks::Streaks;
 use super::reporting::stats::Stats;
@@ -87,6 +88,10 @@ pub(super) struct ServedQueue {
     /// Jobs that are skipped if they fail once more.
     pub on_last_try: Vec<String>,
     pub streaks: Streaks,
+    /// Only in a service, while it pauses.
+    pub outage: Option<Outage>,
+    /// The jobs that this worker has left without a further attempt.
+    pub failed_for_good: u64,
     /// Whether its jobs run one at a time, whatever `concurrency` is.
     pub is_serial: bool,
     /// Only in a drain.
@@ -133,6 +138,8 @@ impl ServedQueue {
             skipped: Vec::new(),
             on_last_try: Vec::new(),
             streaks: Streaks::default(),
+            outage: None,
+            failed_for_good: 0,
             is_serial: false,
             tally: None,
             left_out: Vec::new(),
@@ -239,7 +246,13 @@ impl ServedQueue {
     /// a token column: without it, the jobs of a lost claim look like the jobs of another claim.
     pub(super) fn can_send_claim(&self) -> bool {
         let Some(scan) = self.scan.filter(|_| !self.checking_next_due) else { return false };
-        (self.claims.is_empty() || scan.last_claim_was_full) && self.allows_another_claim()
+        (self.claims.is_empty() || scan.last_claim_was_full)
+            && self.allows_another_claim()
+            && self.outage.as_ref().is_none_or(Outage::allows_claim)
+    }
+
+    pub(super) fn runs_one_at_a_time(&self) -> bool {
+        self.is_serial || self.outage.is_some()
     }
 
     pub(super) fn allows_another_claim(&self) -> bool {

@@ -56,6 +56,7 @@ impl Run {
             let c = &served.stats.counters;
             summary.done += c.jobs_done;
             summary.failed += c.jobs_failed;
+            summary.failed_for_good += served.failed_for_good;
             summary.lost += c.jobs_lost;
             summary.deferred += c.jobs_deferred;
         }

@@ -4,7 +4,6 @@ use super::dashboard::{answer, start};
 use super::stops::{BY_MARKER, IN_ORDER, drain, outbox};
 use crate::program::{patient_config, run};
 use crate::support::drain_scene::{AT_GATE, Scene};
-use crate::support::{DEADLINE, wait_until};
 
 const ROWS: &str =
     "select string_agg(concat_ws(':', id, attempts, published_at is not null, failed_at is not null), ' '
@@ -48,30 +47,6 @@ async fn the_same_failing_drains_stop_at_the_same_job_with_the_same_words() {
         }
         assert_eq!([watched.ran(), scripted.ran()], [Vec::from_iter(1..=runs), Vec::from_iter(1..=runs)]);
         assert_eq!(watched.text(ROWS).await, scripted.text(ROWS).await);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_service_stops_only_when_five_different_jobs_fail_in_a_row() {
-    let scene = outbox(30, BY_MARKER).await;
-    set_backoff(&scene, "30m");
-    scene.work(&["--config", "config.toml"], "false").ends_with(1, "5 runs in a row have failed").await;
-    assert_eq!(scene.ran(), [1, 2, 3, 4, 5]);
-
-    // Neither a broken type nor a few bad jobs that fail again and again end it.
-    for (rows, condition, backoff, failures) in
-        [(30, "test $PGWAKE_JOB_TYPE != t0", "30m", "10"), (4, "false", "100ms", "12")]
-    {
-        let scene = outbox(rows, &BY_MARKER.replace('9', "3")).await;
-        set_backoff(&scene, backoff);
-        let worker = scene.work(&["--config", "config.toml"], condition);
-        let failed = "select sum(attempts) from outbox where error is not null and locked_at is null";
-        wait_until("all have failed", DEADLINE, async || {
-            (scene.text(failed).await == failures).then_some(())
-        })
-        .await;
-        worker.stop();
-        worker.ends_with(0, "worker stopped").await;
     }
 }
 

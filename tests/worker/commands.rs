@@ -217,16 +217,20 @@ async fn at_shutdown_commands_are_gone_before_their_jobs_are_given_back() {
 }
 
 #[tokio::test]
-async fn leftover_processes_are_killed_and_do_not_delay_the_job() {
-    let bench = Bench::new().await;
+async fn a_failed_command_leaves_no_process() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("pids");
-    bench.insert(1).await;
     // The background process keeps standard error open.
-    let worker = bench.start(settings(), sh(&format!("sleep 600 & echo $! >> {}", file.display()))).await;
-    bench.until_done(1).await;
+    let error = error_of(sh(&format!("sleep 600 & echo $! >> {}; exit 3", file.display()))).await;
+    assert_eq!(error, "exit status 3");
     until_gone(&pids(&file, 1).await).await;
-    worker.stop().await;
+}
+
+#[tokio::test]
+async fn a_broken_pipe_is_named() {
+    let pipe = ["-o".into(), "pipefail".into(), "-c".into(), "yes 200 | grep -q 200".into()];
+    let error = error_of(Exec::new("bash", &pipe).unwrap()).await;
+    assert!(error.starts_with("exit status 141, a broken pipe") && error.contains("grep -q"), "{error}");
 }
 
 #[tokio::test]

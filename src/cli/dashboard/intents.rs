@@ -27,7 +27,7 @@ use crate::postgres::Listener;
 use crate::queue::profile::Profile;
 use crate::queue::{LocalReports, QueueError};
 use crate::sampler::Shown;
-use crate::worker::{self, Brake, Ending, Policy, Stop};
+use crate::worker::{self, Brake, Ending, Policy, Refuses, Stop};
 
 pub(super) struct IntentRunner {
     pub operator: Operator,
@@ -374,7 +374,10 @@ impl EmbeddedWorker {
 
     fn policy(&self, queues: &[String], handler: &JobHandler, settings: &mut WorkerSettings) -> Policy {
         let jobs_at_once = queues.first().and_then(|queue| self.jobs_at_once.lock().get(queue).copied());
-        Policy::of_guest(Brake::Drain, &handler.handling, jobs_at_once, settings)
+        Policy {
+            refuses: Refuses::Nothing,
+            ..Policy::of_guest(Brake::Drain, &handler.handling, jobs_at_once, settings)
+        }
     }
 
     async fn start(&self, queues: Vec<String>, is_trial: bool) {

@@ -283,6 +283,9 @@ impl Dialogue<'_> {
             }
             return say(&format!("{place}{why}{live}\n"));
         }
+        if !preview.differences.is_empty() {
+            return Err(Some(format!("can't {} yet: {}", self.word, preview.differences.join(". Also, "))));
+        }
         if args.dry_run {
             say(&self.would_do(&preview, place))?;
             return self.output.refusals(&preview);

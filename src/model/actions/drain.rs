@@ -23,12 +23,24 @@ pub struct WorkReview {
     /// How many of them, from the first on, rest on this table's rows and keys.
     #[serde(default)]
     pub grave_warnings: usize,
+    /// They're among the warnings, too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harms: Vec<LikelyHarm>,
     /// A sentence about the writes that had no rows to be compared with.
     pub unchecked: Option<String>,
     pub notes: Vec<String>,
     /// Only in the dashboard's preview, and only if the table has types.
     #[serde(skip)]
     pub due: Option<DueTypes>,
+}
+
+/// A difference from the application's rows that can harm a job, and that a change of the profile ends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LikelyHarm {
+    /// With that change, and the setting which says that it's intended. Not a sentence.
+    pub text: String,
+    /// Whether it's a column that looks like a mark for cancelled jobs.
+    pub is_cancel_mark: bool,
 }
 
 /// The jobs that a worker would take now.

@@ -256,7 +256,7 @@ pub struct Preview {
     /// Jobs that match but aren't part of the operation, such as `2 cancelled jobs left alone`. The outcome repeats it.
     #[serde(skip)]
     pub left_out: Option<String>,
-    /// Those of the warnings that say how the result differs from the application's rows.
+    /// Each [`LikelyHarm`](super::drain::LikelyHarm) among the warnings. A command refuses, and the dashboard has a person type.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<String>,
     /// The same action as a command. Empty if there's none.

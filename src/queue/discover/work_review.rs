@@ -6,7 +6,7 @@ use super::recognize::{ServerTime, clocks_to_write, confirm_assumptions};
 use super::work_terms::describe_work;
 use super::writes::{Comparison, Harm};
 use super::zone::zone_setting;
-use crate::model::{JobAction, WorkReview, WriteNeed};
+use crate::model::{JobAction, LikelyHarm, WorkReview, WriteNeed};
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
 use crate::queue::profile::{Clocks, Layout, LayoutSql, Role, Shape, Transition};
@@ -18,6 +18,8 @@ pub(crate) struct WriteReview {
     /// Why pgwake doesn't write, and what to set. Not a sentence.
     pub refusal: Option<String>,
     pub warnings: Vec<String>,
+    /// They're among the warnings, too.
+    pub harms: Vec<LikelyHarm>,
     pub unchecked: Option<String>,
 }
 
@@ -84,6 +86,7 @@ impl Queue {
         };
         let comparison = Box::pin(Comparison::read(session, table.sql(), &[at])).await?;
         for difference in &comparison.differences {
+            review.harms.extend(difference.likely_harm(&table.layout));
             match difference.harm {
                 Harm::StillWaits if !difference.has_fix() => {
                     let way_out = "if it doesn't go by that column, set the column to \"keep\" under [writes.give_up]";
@@ -128,6 +131,7 @@ impl Queue {
         }
         let mut refusals = Vec::from_iter(self.zone_warning());
         for difference in &comparison.differences {
+            review.harms.extend(difference.likely_harm(&table.layout));
             let text = difference.describe();
             match difference.harm {
                 Harm::LeaseIsOver => refusals.push(text),

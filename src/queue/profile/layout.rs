@@ -115,6 +115,9 @@ pub struct Layout {
     pub(in crate::queue) order: Values,
     #[serde(default)]
     pub(in crate::queue) writes: Writes,
+    /// Columns in which pgwake's writes may differ from the application's rows.
+    #[serde(default)]
+    pub(in crate::queue) intended: Values,
     /// Whether a worker invents no word for running.
     #[serde(default)]
     pub(in crate::queue) strict: bool,
@@ -404,6 +407,7 @@ impl Layout {
             ("attempts_from".to_owned(), self.attempts_from.map(|first| first.to_string())),
             ("attempt_limit".to_owned(), self.attempt_limit.map(AttemptLimit::to_toml)),
             ("order".to_owned(), toml_list(&self.order.0)),
+            ("intended".to_owned(), toml_list(&self.intended.0)),
             ("strict".to_owned(), self.strict.then(|| "true".to_owned())),
             one("late_result", self.late_result.as_deref()),
             one("zone", self.zone.as_deref()),

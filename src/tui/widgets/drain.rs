@@ -33,6 +33,14 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
             push_wrapped(ui, &mut rows, "comparing pgwake's writes with the rows …", Role::Dim, cells)
         }
         DrainStage::Reviewed => return drain_plan::rows(ui, view, cells, room),
+        DrainStage::Differs => {
+            for harm in view.plan.reviews.iter().flat_map(|review| &review.harms) {
+                push_wrapped(ui, &mut rows, &sentence(&harm.text), Role::Warn, cells);
+                rows.push(Vec::new());
+            }
+            push_wrapped(ui, &mut rows, "No job has run yet. Is that intended?", Role::Text, cells);
+            keys = vec![("i", "it's intended, go on"), ("c", "step 1"), ("Esc", "stop")];
+        }
         DrainStage::CheckingCommand => {
             push_wrapped(ui, &mut rows, "checking the command …", Role::Dim, cells)
         }

@@ -71,11 +71,12 @@ impl Run {
         let (setup, handler) = (self.setup.clone(), self.handler.clone());
         let names = [self.served[at].queue.name().to_owned()];
         let is_trial = self.trial.is_some();
+        let refuses = self.refuses;
         let keeps_order = self.served[at].queue.keeps_order();
         let concurrency = if keeps_order { Concurrency::Nowhere } else { Concurrency::Everywhere };
         async move {
             let session = connect(&setup, &[]).await?;
-            let policy = Policy { concurrency, ..Policy::default() };
+            let policy = Policy { concurrency, refuses, ..Policy::default() };
             let scope = Scope { names: &names, is_trial, policy, ..Scope::default() };
             Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Message| {}).await?.queues.pop())
         }

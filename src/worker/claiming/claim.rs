@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::config::WorkerSettings;
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
 use crate::postgres::{Backoff, Error, Session};
 use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, Job, JobFilter, Mark, NextDue};
 use crate::worker::finishing::inflight::{Stage, cleanup_time};
 use crate::worker::row_lock::{Taken, Watch, default_time_limit};
 use crate::worker::run::{CONTENDED_PAUSE, HandlerResult, Run};
+use crate::worker::running::exec::GRACE;
 use crate::worker::running::output::TRIAL_OUTPUT;
 use crate::worker::running::row_file::ROW;
 use crate::worker::served_queue::ServedQueue;
@@ -52,7 +54,8 @@ impl Run {
             }
             let left = usize::try_from(left).unwrap_or(usize::MAX);
             let queue = &self.served[at].queue;
-            let takes_one = queue.locks_rows() || queue.may_repeat_ids() || self.served[at].is_serial;
+            let takes_one =
+                queue.locks_rows() || queue.may_repeat_ids() || self.served[at].runs_one_at_a_time();
             let batch = if takes_one { 1 } else { s.batch };
             let limit = batch.min(room).min(left).min(self.served[at].claim_limit);
             if limit == 0 {
@@ -103,13 +106,13 @@ impl Run {
     /// Whether this queue's jobs run one at a time, and such a job is being claimed or hasn't ended. A failure counts
     /// until it's recorded, because that may stop the worker.
     pub(super) fn waits_for_turn(&self, at: usize) -> bool {
-        if !self.served[at].is_serial {
+        if !self.served[at].runs_one_at_a_time() {
             return false;
         }
         for (other, served) in self.served.iter().enumerate() {
             let is_busy = !served.claims.is_empty()
                 || self.inflight.in_queue(other).any(|(_, job)| !matches!(job.stage, Stage::Ended(Ok(()))));
-            if served.is_serial && is_busy {
+            if is_busy && (other == at || served.is_serial && self.served[at].is_serial) {
                 return true;
             }
         }
@@ -169,7 +172,14 @@ impl Run {
             except_ids,
         };
         let request = ClaimRequest::new(&self.setup.name, limit, self.setup.settings.lease);
-        let request = ClaimRequest { from, due, which, only_waiting: lookback.is_none(), ..request };
+        let mut request = ClaimRequest { from, due, which, only_waiting: lookback.is_none(), ..request };
+        if let Some(outage) = &mut served.outage {
+            let skipped = outage.begin_claim();
+            request.which.except.extend(skipped.types);
+            request.which.except_ids.extend(skipped.ids);
+            // The jobs that earlier tries have passed over are below the mark.
+            request = ClaimRequest { from: Mark::HEAD, due: Vec::new(), only_waiting: false, ..request };
+        }
         SentClaim { queue: at, request, pid, reason, sent_at, lookback, suspect: None }
     }
 
@@ -225,6 +235,13 @@ impl Run {
         served.claims_refused = false;
         served.refused_since = None;
         served.locked_until = None;
+        served.failed_for_good += claim.gave_up;
+        let mut has_further_claim = false;
+        match (&mut served.outage, claim.jobs.first()) {
+            (Some(outage), Some(job)) => outage.begin_try(&job.id, &job.job_type),
+            (Some(outage), None) => has_further_claim = outage.miss(),
+            (None, _) => {}
+        }
         let queue = served.queue.name().to_owned();
         if let Some(obstacle) = served.note_obstacle(obstacle) {
             self.note_for_trial(&obstacle);
@@ -253,7 +270,7 @@ impl Run {
             self.inflight.set_lock(&(sent.queue, id), lock);
         }
         // Claiming again right away only pays off if this claim was at least half full.
-        if 2 * taken < sent.request.limit && sent.suspect.is_none() {
+        if 2 * taken < sent.request.limit && sent.suspect.is_none() && !has_further_claim {
             self.check_next_due(id, &sent, taken > 0, took);
         }
     }
@@ -324,7 +341,7 @@ impl Run {
     /// Starts waiting jobs, as many as may run at once.
     pub(crate) fn start_handlers(&mut self) {
         while self.tasks.len() < self.setup.settings.concurrency {
-            let lease = self.setup.settings.lease;
+            let WorkerSettings { lease, grace, .. } = self.setup.settings;
             let watch = self.inflight.next_lock().map(|lock| Watch {
                 lock,
                 lease,
@@ -344,6 +361,7 @@ impl Run {
                     };
                     HandlerResult { key, job_type, result, took: began.elapsed() }
                 };
+                let run = GRACE.scope(grace, run);
                 match &self.trial {
                     Some(trial) => tasks.spawn(TRIAL_OUTPUT.scope(trial.output.clone(), run)),
                     None => tasks.spawn(run),

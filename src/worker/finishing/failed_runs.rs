@@ -12,15 +12,29 @@ use crate::worker::running::handler::HandlerError;
 
 impl Run {
     /// Called when a handler ends, before another job is claimed in its place.
-    pub(super) fn count_run(&mut self, (at, id): &Key, job_type: &str, result: &Result<(), HandlerError>) {
+    pub(super) fn count_run(
+        &mut self,
+        key @ (at, id): &Key,
+        job_type: &str,
+        result: &Result<(), HandlerError>,
+    ) {
         if self.brake == Brake::None || !self.has_hand_written || self.is_stopping() {
             return;
         }
         let served = &mut self.served[*at];
-        let Err(error) = result else { return served.streaks.add_success(job_type) };
+        let Err(error) = result else {
+            served.streaks.add_success(job_type);
+            return self.end_outage(*at, id);
+        };
         let queue = &served.queue;
         let stops_anyway = !queue.records_failures() || queue.failure_doubt().is_some();
-        if error.is_later() || stops_anyway || !queue.profile().is_hand_written() {
+        if stops_anyway || error.stops_worker() || !queue.profile().is_hand_written() {
+            return;
+        }
+        if self.brake == Brake::Service {
+            return self.note_service_failure(key, job_type, error);
+        }
+        if error.is_later() {
             return;
         }
         // Otherwise, a few bad rows at the head would stop the worker again and again.
@@ -28,11 +42,7 @@ impl Run {
             served.skipped.push(id.clone());
             return self.warn(*at, format!("job {id} has failed again, so this worker leaves it alone"));
         }
-        let streak = match self.brake {
-            Brake::Service => served.streaks.add_failed_job(id),
-            _ => served.streaks.add_failure(job_type, id),
-        };
-        let Some(streak) = streak else { return };
+        let Some(streak) = served.streaks.add_failure(job_type, id) else { return };
         let has_types = queue.has_type_column();
         let runs = FailedRuns {
             queue: queue.name().to_owned(),

@@ -60,7 +60,8 @@ pub(crate) struct ClaimedJob {
     pub token: String,
     /// Attempt number, for the back-off.
     pub attempt: i64,
-    pub is_last_attempt: bool,
+    /// After this one. `None` without a limit.
+    pub attempts_left: Option<i64>,
     pub renew_at: Instant,
     /// When work on the job must stop, shortly before another worker can claim it.
     pub stop_at: Instant,
@@ -294,7 +295,10 @@ impl InFlight {
         let claimed = ClaimedJob {
             token: job.token.clone(),
             attempt: job.attempt.unwrap_or(1),
-            is_last_attempt: job.max_attempts.is_some_and(|most| most > 0 && job.attempt >= Some(most)),
+            attempts_left: match (job.attempt, job.max_attempts) {
+                (Some(attempt), Some(most @ 1..)) => Some(most.saturating_sub(attempt).max(0)),
+                _ => None,
+            },
             renew_at: sent + terms.renew_after(lease),
             stop_at: sent + terms.stop_after(lease),
             stage: Stage::Waiting,

@@ -14,7 +14,7 @@ use crate::worker::reporting::stats::Pace;
 use crate::worker::run::Run;
 
 /// How long the worker looks for its lost jobs when it ends.
-pub(super) const LOOKUP_TIME: Duration = Duration::from_secs(5);
+pub(in crate::worker) const LOOKUP_TIME: Duration = Duration::from_secs(5);
 
 impl Run {
     /// Names and counts the lost jobs that are still running and that no other worker has taken.

@@ -39,7 +39,7 @@ impl Run {
         let token = sent.request.token.clone();
         self.unfinished.doubtful_claims.push(DoubtfulClaim {
             queue: at,
-            token: token.clone(),
+            token: Some(token.clone()),
             most_jobs: sent.request.limit as u64,
             sent_at: sent.sent_at,
         });
@@ -67,24 +67,44 @@ impl Run {
                 format!("the answer to a claim got lost; if it took jobs, they stay running {end}"),
             );
         };
-        self.unfinished.doubtful_claims.retain(|claim| claim.token != token);
+        self.unfinished.doubtful_claims.retain(|claim| claim.token.as_ref() != Some(&token));
         if jobs > 0 {
             served.scan_by(Instant::now());
             self.warn(at, format!("the answer to a claim got lost; {} given back", counted(jobs, "job")));
         }
     }
 
-    /// How many jobs lost claims may still hold at the worker's end. A lease that ends counts only for a drain, and only
+    /// After a change of history, the server may have any of this worker's claims without its result.
+    pub(crate) fn doubt_results(&mut self, at: usize, now: Instant) {
+        let served = &self.served[at];
+        let counters = &served.stats.counters;
+        let results = counters.jobs_done + counters.jobs_failed + counters.jobs_deferred;
+        if !served.queue.locks_rows() {
+            let most_jobs = results.unsigned_abs();
+            self.unfinished.doubtful_claims.push(DoubtfulClaim {
+                queue: at,
+                token: None,
+                most_jobs,
+                sent_at: now,
+            });
+        }
+    }
+
+    /// How many jobs doubtful claims may still hold at the worker's end. A lease that ends counts only for a drain, and only
     /// until then: the next worker takes such a job.
     pub(crate) async fn count_jobs_of_lost_claims(&self) -> u64 {
         let mut all = 0;
         for (at, served) in self.served.iter().enumerate() {
             let mut most_jobs = 0;
+            let mut how = "without having run";
             for claim in self.unfinished.doubtful_claims.iter().filter(|claim| claim.queue == at) {
                 let has_lease_left =
                     self.setup.until_empty && claim.sent_at.elapsed() < self.setup.settings.lease;
                 if has_lease_left || !served.queue.has_lease() {
                     most_jobs += claim.most_jobs;
+                    if claim.token.is_none() {
+                        how = "because the server has lost results; look before you release";
+                    }
                 }
             }
             if most_jobs == 0 {
@@ -94,10 +114,7 @@ impl Run {
             let running = if served.undoing == 0 { self.count_running(&served.queue).await } else { None };
             let jobs = running.map_or(most_jobs, |running| running.min(most_jobs));
             if jobs > 0 {
-                self.warn(
-                    at,
-                    format!("up to {} may be marked as running without having run", counted(jobs, "job")),
-                );
+                self.warn(at, format!("up to {} may be marked as running {how}", counted(jobs, "job")));
             }
             all += jobs;
         }

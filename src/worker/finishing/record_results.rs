@@ -48,6 +48,13 @@ impl Run {
                 };
                 if let Err(error) = &result {
                     self.note_for_trial(error);
+                    if error.stops_worker() {
+                        let (at, id) = &ended.key;
+                        self.stop_with_error(
+                            *at,
+                            &format!("each retry might do the work of job {id} again: {error}"),
+                        );
+                    }
                 }
                 self.count_run(&ended.key, &ended.job_type, &result);
                 if result.as_ref().is_err_and(HandlerError::is_unknown_type) {
@@ -206,7 +213,7 @@ impl Run {
 
     /// Whether the job is never claimed again if this attempt fails, although its row still waits.
     fn is_skipped_after(&self, at: usize, job: &ClaimedJob) -> bool {
-        job.is_last_attempt && self.served[at].queue.skips_jobs_at_limit()
+        job.attempts_left == Some(0) && self.served[at].queue.skips_jobs_at_limit()
     }
 
     pub(crate) fn results_recorded(&mut self, at: usize, results: &JobResults, finished: &Finished) {
@@ -233,6 +240,14 @@ impl Run {
             self.name_jobs_at_limit(at, &at_limit);
         }
         self.add_to_tally(at, results, finished, &at_limit);
+        if matches!(results.kind, Kind::Failed | Kind::Deferred) {
+            for Failure { id, error, .. } in &results.all {
+                if finished.gave_up.contains(id) || at_limit.contains(id) {
+                    self.served[at].failed_for_good += 1;
+                    self.check_try_failed_for_good(at, id, error);
+                }
+            }
+        }
         self.served[at].results_fail_since = None;
         // A retry may be due before the next fallback scan.
         if matches!(results.kind, Kind::Failed | Kind::Deferred) && self.served[at].scan.is_none() {

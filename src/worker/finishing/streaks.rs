@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use crate::model::FailedRuns;
+use crate::worker::claiming::outage::FailedRun;
 
 /// Types may be made of ids.
 const MOST_TYPES: usize = 10_000;
@@ -12,6 +13,8 @@ const MOST_TYPES: usize = 10_000;
 pub(crate) struct Streaks {
     in_queue: Vec<String>,
     by_type: HashMap<String, Vec<String>>,
+    /// In a service, which counts each job once, and only for the whole queue.
+    different_jobs: Vec<FailedRun>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -28,15 +31,15 @@ impl Streaks {
     pub(super) fn add_success(&mut self, job_type: &str) {
         self.in_queue.clear();
         self.by_type.remove(job_type);
+        self.different_jobs.clear();
     }
 
-    /// Counts each job once, and only for the whole queue. Returns the streak that this failure completes.
-    pub(super) fn add_failed_job(&mut self, id: &str) -> Option<Streak> {
-        if is_full(&self.in_queue) || self.in_queue.iter().any(|job| job == id) {
-            return None;
-        }
-        self.in_queue.push(id.to_owned());
-        is_full(&self.in_queue).then(|| Streak { jobs: self.in_queue.clone(), is_of_type: false })
+    /// Returns the different jobs that have failed in a row, once they are enough.
+    pub(super) fn add_failed_job(&mut self, run: FailedRun) -> Option<Vec<FailedRun>> {
+        self.different_jobs.retain(|other| other.id != run.id);
+        self.different_jobs.push(run);
+        (self.different_jobs.len() >= FailedRuns::IN_A_ROW)
+            .then(|| std::mem::take(&mut self.different_jobs))
     }
 
     /// Returns the streak that this failure completes, unless its queue or its type has one already.

@@ -18,7 +18,8 @@ pub(crate) struct LostJob {
 /// A claim that may have marked jobs as running, which nobody runs.
 pub(super) struct DoubtfulClaim {
     pub queue: usize,
-    pub token: String,
+    /// `None` for all claims before a change of history.
+    pub token: Option<String>,
     pub most_jobs: u64,
     pub sent_at: Instant,
 }

@@ -3,6 +3,7 @@
 use std::env;
 use std::ffi::{OsStr, OsString};
 use std::io::ErrorKind;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use rustix::fs::{Access, access};
+use rustix::process::Signal;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::task::JoinSet;
@@ -17,7 +19,7 @@ use tokio::time::timeout;
 
 use super::handler::{AnyHandler, HandlerError};
 use super::output::{Output, TRIAL_OUTPUT, Tail, read_tail, text_of};
-use super::process_group::{self, Groups};
+use super::process_group::{self, End, Groups, Limits};
 use super::row_file;
 use crate::queue::Job;
 use crate::text::{clean, clean_block, time_text};
@@ -28,6 +30,13 @@ use crate::worker::row_lock::APPLICATION_NAME;
 const LATER: i32 = 75;
 /// Exit status of a command that doesn't know the type of the job.
 const UNKNOWN_TYPE: i32 = 76;
+/// A shell exits with this plus the number of the signal that has killed its command.
+const KILLED_IN_SHELL: i32 = 128;
+
+tokio::task_local! {
+    /// The worker's grace time.
+    pub(crate) static GRACE: Duration;
+}
 
 /// The reason why a command can't be run at all.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -56,7 +65,8 @@ pub enum ExecError {
 ///
 /// The process group gets TERM at the deadline, at shutdown, and when the lease is lost. KILL follows two seconds later,
 /// or after a quarter of the lease if that's less.
-/// If the command leaves processes running in its group when it ends, they are killed.
+/// Processes that a failed command leaves in its group are killed. After exit status 0, they get the worker's grace time.
+/// If one is still running then, it's stopped, the attempt has failed, and the worker stops.
 #[derive(Clone, Debug)]
 pub struct Exec {
     program: PathBuf,
@@ -146,7 +156,9 @@ impl Exec {
             Some(file) => command.env(row_file::VARIABLE, file.path()),
             None => command.env_remove(row_file::VARIABLE),
         };
-        let started = process_group::start(&mut command, &self.groups, cleanup_time(job.lease), |child| {
+        let limits =
+            Limits { grace: GRACE.try_get().unwrap_or_default(), cleanup: cleanup_time(job.lease) };
+        let started = process_group::start(&mut command, &self.groups, limits, |child| {
             let mut pipes = JoinSet::new();
             if let Some(stderr) = child.stderr.take() {
                 pipes.spawn(read_tail(stderr, tail.clone()));
@@ -161,16 +173,31 @@ impl Exec {
             pipes
         });
         let (mut running, keep) = started.map_err(|e| start_error(&self.program, &e))?;
-        let Ok(ended) = timeout(self.deadline.unwrap_or(Duration::MAX), &mut running).await else {
-            drop(keep);
-            let _ = running.await;
-            let deadline = time_text(self.deadline.unwrap_or_default());
-            return Err(HandlerError::new(with_stderr(
-                &format!("stopped at its deadline of {deadline}"),
-                &tail,
-            )));
+        let ended = match timeout(self.deadline.unwrap_or(Duration::MAX), &mut running).await {
+            Ok(ended) => ended,
+            Err(_) => {
+                drop(keep);
+                running.await
+            }
         };
-        outcome_of(ended.unwrap_or_else(|error| Err(error.into())), &tail)
+        match ended.unwrap_or_else(|error| Err(error.into())) {
+            Ok(End::Exited(status)) => outcome_of(status, &tail),
+            Ok(End::Stopped) => {
+                let deadline = time_text(self.deadline.unwrap_or_default());
+                Err(HandlerError::new(with_stderr(
+                    &format!("stopped at its deadline of {deadline}"),
+                    &tail,
+                )))
+            }
+            Ok(End::CutShort) => {
+                let why = "the command exited with 0, but left a process running, which pgwake had to stop; \
+                           make the command wait for it";
+                Err(HandlerError::stopping_worker(with_stderr(why, &tail)))
+            }
+            Err(error) => {
+                Err(HandlerError::new(format!("could not find out how the command ended: {error}")))
+            }
+        }
     }
 }
 
@@ -200,10 +227,8 @@ impl AnyHandler for Exec {
     }
 }
 
-fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), HandlerError> {
-    let status =
-        status.map_err(|e| HandlerError::new(format!("could not find out how the command ended: {e}")))?;
-    let how = match status.code() {
+fn outcome_of(status: ExitStatus, tail: &Tail) -> Result<(), HandlerError> {
+    let mut how = match status.code() {
         Some(0) => return Ok(()),
         Some(LATER) => return Err(HandlerError::later(with_stderr("exit status 75, later", tail))),
         Some(UNKNOWN_TYPE) => {
@@ -216,6 +241,10 @@ fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), Ha
         // The standard library writes "signal: 11 (SIGSEGV)".
         None => format!("killed by {status}").replace(':', ""),
     };
+    let broken_pipe = Signal::PIPE.as_raw();
+    if status.code() == Some(KILLED_IN_SHELL + broken_pipe) || status.signal() == Some(broken_pipe) {
+        how += ", a broken pipe, as before `| grep -q` or `| head`; the work may be done";
+    }
     Err(HandlerError::new(with_stderr(&how, tail)))
 }
 

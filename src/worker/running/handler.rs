@@ -21,6 +21,8 @@ pub struct HandlerError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Failed,
+    /// It has failed in a way that makes each retry harmful.
+    StopsWorker,
     Later,
     UnknownType,
 }
@@ -43,9 +45,18 @@ impl HandlerError {
         Self { text: text.into(), kind: Kind::UnknownType }
     }
 
+    /// The attempt failed and counts, and the worker stops.
+    pub(super) fn stopping_worker(text: String) -> Self {
+        Self { text, kind: Kind::StopsWorker }
+    }
+
+    pub(crate) fn stops_worker(&self) -> bool {
+        self.kind == Kind::StopsWorker
+    }
+
     /// Whether the job is deferred, so that the attempt doesn't count. Also true for an unknown job type.
     pub(crate) fn is_later(&self) -> bool {
-        self.kind != Kind::Failed
+        matches!(self.kind, Kind::Later | Kind::UnknownType)
     }
 
     /// Whether the handler doesn't know the type of the job.

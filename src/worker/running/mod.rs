@@ -1,6 +1,7 @@
 //! Handlers, and the commands that they start.
 
 pub(super) mod exec;
+mod group_members;
 pub(super) mod handler;
 pub(super) mod output;
 mod process_group;

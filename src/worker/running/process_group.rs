@@ -1,8 +1,8 @@
 //! Runs a command in a process group of its own, and ends the whole group with it.
 //!
 //! The OS may reuse a group's id once its last process has been reaped. So a child that has exited is first left as a
-//! zombie, which reserves the id (`waitid` with `WNOWAIT`). The child is reaped only after the rest of the group has
-//! been killed.
+//! zombie, which reserves the id (`waitid` with `WNOWAIT`). After a failure, the child is reaped only once the rest of
+//! the group has been killed. After a success, the processes that it has left reserve the id.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -10,19 +10,37 @@ use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rustix::process::{
-    Pid, Signal, WaitId, WaitIdOptions, kill_process_group, test_kill_process_group, waitid,
-};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{Signal as Signals, SignalKind, signal};
 use tokio::sync::{oneshot, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
+use super::group_members::has_living_member;
+
 /// How long to wait after KILL until the group is gone.
 const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long to read the pipes after the end of a command. A process that left the group may keep them open.
 const PIPE_TIMEOUT: Duration = Duration::from_millis(100);
+
+const BETWEEN_LOOKS: Duration = Duration::from_millis(20);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Limits {
+    /// How long the rest of the group may run after the command has succeeded.
+    pub grace: Duration,
+    /// Time between TERM and KILL.
+    pub cleanup: Duration,
+}
+
+#[derive(Debug)]
+pub(super) enum End {
+    Exited(ExitStatus),
+    Stopped,
+    /// The command has succeeded, but a process that it had started was stopped.
+    CutShort,
+}
 
 /// Process groups of one handler that haven't ended completely.
 #[derive(Debug, Default)]
@@ -47,50 +65,60 @@ struct Leader {
     groups: Arc<Groups>,
     /// SIGCHLD. Subscribed before the child is spawned, so that its exit isn't missed.
     child_signals: Signals,
-    /// Time between TERM and KILL.
-    cleanup_time: Duration,
+    limits: Limits,
+    has_succeeded: bool,
     /// Tasks that read and write the pipes until the group has exited. Otherwise a process that cleans up after TERM
     /// could die of SIGPIPE, or mistake a truncated payload for a complete one.
     pipes: JoinSet<()>,
 }
 
 impl Leader {
-    /// Waits until the child has ended, and leaves it as a zombie.
-    async fn wait_for_exit(&mut self) {
+    /// Waits until the child has ended, and leaves it as a zombie. Returns whether its status was 0.
+    async fn wait_for_exit(&mut self) -> bool {
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
-        while matches!(waitid(WaitId::Pid(self.pid), options), Ok(None)) {
-            self.child_signals.recv().await;
+        loop {
+            match waitid(WaitId::Pid(self.pid), options) {
+                Ok(None) => self.child_signals.recv().await,
+                Ok(Some(status)) => return status.exit_status() == Some(0),
+                Err(_) => return false,
+            };
         }
     }
 
-    /// Waits for the child, kills the rest of its group, and returns the exit status.
-    async fn finish(&mut self) -> std::io::Result<ExitStatus> {
-        self.wait_for_exit().await;
-        let _ = kill_process_group(self.pid, Signal::KILL);
-        let _ = timeout(PIPE_TIMEOUT, async { while self.pipes.join_next().await.is_some() {} }).await;
+    /// Waits for the child, and returns its exit status. After a failure, it kills the rest of the group.
+    /// After a success, it waits for the rest, and returns `None` if a process stays.
+    async fn finish(&mut self) -> Option<std::io::Result<ExitStatus>> {
+        self.has_succeeded = self.wait_for_exit().await;
+        if self.has_succeeded {
+            let _ = self.child.wait().await;
+            // Even without a grace time, a process that only has to close its pipe may do that.
+            if !self.is_gone_by(Instant::now() + self.limits.grace.max(PIPE_TIMEOUT)).await {
+                return None;
+            }
+        } else {
+            let _ = kill_process_group(self.pid, Signal::KILL);
+        }
         // Reap the child while the set is locked, so that `kill_all` never signals a reused id.
         self.groups.0.send_modify(|groups| {
             let _ = self.child.try_wait();
             groups.remove(&self.pid);
         });
-        self.child.wait().await
+        Some(self.child.wait().await)
     }
 
-    /// Sends TERM, then KILL to any process left after `cleanup_time`. Waits for the whole group, because the child may
-    /// be a shell that exits at once while its program cleans up.
+    /// Sends TERM, then KILL to any process left after the time to clean up. Waits for the whole group, because the child
+    /// may be a shell that exits at once while its program cleans up.
     async fn stop(mut self) {
         let _ = kill_process_group(self.pid, Signal::TERM);
-        let end = Instant::now() + self.cleanup_time;
+        let end = Instant::now() + self.limits.cleanup;
         let mut gone = false;
-        if timeout(self.cleanup_time, self.wait_for_exit()).await.is_ok() {
+        if timeout(self.limits.cleanup, self.child.wait()).await.is_ok() {
             // The id isn't reused while a process of the group lives.
-            let _ = self.child.wait().await;
             gone = self.is_gone_by(end).await;
         }
         if !gone {
             let _ = kill_process_group(self.pid, Signal::KILL);
             let _ = self.child.wait().await;
-            // An unreaped zombie still counts as a member of the group, so this wait needs a timeout.
             self.is_gone_by(Instant::now() + KILL_TIMEOUT).await;
         }
         self.groups.0.send_modify(|groups| {
@@ -98,13 +126,13 @@ impl Leader {
         });
     }
 
-    /// Waits until the group has no processes left. Returns `false` if some remain at `end`.
+    /// Waits until the group has no living process. Returns `false` if some remain at `end`.
     async fn is_gone_by(&self, end: Instant) -> bool {
-        while test_kill_process_group(self.pid).is_ok() {
+        while has_living_member(self.pid).await {
             if Instant::now() >= end {
                 return false;
             }
-            sleep(Duration::from_millis(5)).await;
+            sleep(BETWEEN_LOOKS).await;
         }
         true
     }
@@ -120,12 +148,12 @@ impl Drop for Leader {
 
 /// Starts a command in a new process group. `pipes` spawns the tasks that read and write the command's pipes. The
 /// returned task ends when the group does. Dropping the returned sender stops the group with TERM, then KILL.
-pub(crate) fn start(
+pub(super) fn start(
     command: &mut Command,
     groups: &Arc<Groups>,
-    cleanup_time: Duration,
+    limits: Limits,
     pipes: impl FnOnce(&mut Child) -> JoinSet<()>,
-) -> std::io::Result<(JoinHandle<std::io::Result<ExitStatus>>, oneshot::Sender<Infallible>)> {
+) -> std::io::Result<(JoinHandle<std::io::Result<End>>, oneshot::Sender<Infallible>)> {
     let child_signals = signal(SignalKind::child())?;
     let mut child = command.process_group(0).spawn()?;
     let pid = child
@@ -137,15 +165,23 @@ pub(crate) fn start(
         groups.insert(pid);
     });
     let pipes = pipes(&mut child);
-    let mut leader = Leader { child, pid, groups: groups.clone(), child_signals, cleanup_time, pipes };
+    let mut leader =
+        Leader { child, pid, groups: groups.clone(), child_signals, limits, has_succeeded: false, pipes };
     let (keep, dropped) = oneshot::channel();
     let running = tokio::spawn(async move {
-        tokio::select! {
-            status = leader.finish() => return status,
-            _ = dropped => {}
+        let status = tokio::select! {
+            biased;
+            status = leader.finish() => status,
+            _ = dropped => None,
+        };
+        if let Some(status) = status {
+            let _ =
+                timeout(PIPE_TIMEOUT, async { while leader.pipes.join_next().await.is_some() {} }).await;
+            return status.map(End::Exited);
         }
+        let end = if leader.has_succeeded { End::CutShort } else { End::Stopped };
         leader.stop().await;
-        Err(std::io::Error::other("the command was stopped"))
+        Ok(end)
     });
     Ok((running, keep))
 }

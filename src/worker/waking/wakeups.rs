@@ -121,7 +121,8 @@ impl Run {
             }
         }
         for served in &mut self.served {
-            if served.next_poll().is_some_and(|at| at <= now) {
+            let has_rested = served.outage.as_mut().is_some_and(|outage| outage.wake(now));
+            if has_rested || served.next_poll().is_some_and(|at| at <= now) {
                 served.note_scan_start(ScanReason::Fallback, now);
                 served.begin_thorough_scan(ScanReason::Fallback, now);
             }

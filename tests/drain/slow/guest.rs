@@ -10,7 +10,7 @@ const JOBS: &str = "
       due_at timestamptz not null default now(), started_at timestamptz, errors jsonb);
     insert into jobs default values;
     insert into jobs (state, attempt, started_at) select 'done', 1, date_trunc('second', now()) from generate_series(1, 5);";
-const PROFILE: &str = "table = 'jobs'\nattempt_limit = 3
+const PROFILE: &str = "table = 'jobs'\nattempt_limit = 3\nintended = 'started_at'
     states = { ready = 'waiting', running = 'running', done = 'done', failed = 'failed' }
     columns = { status = 'state', attempts = 'attempt', run_at = 'due_at', started_at = 'started_at', last_error = 'errors' }";
 
@@ -50,7 +50,7 @@ async fn a_failure_is_written_in_milliseconds_and_in_the_form_of_the_other_error
              insert into jobs (state, attempt, errors) values ('failed', 3, '{theirs}')"
         );
         let scene = Scene::on(server(), &sql, PROFILE).await;
-        scene.drain("exit 1").ends_with(0, "one at a time").await;
+        scene.drain("exit 1").ends_with(1, "one at a time").await;
         assert_eq!(scene.text("select errors::text from jobs where id = 1").await, ours);
         let rest = "select concat(extract(microseconds from started_at)::int % 1000, extract(microseconds from due_at)::int % 1000)
                     from jobs where id = 1";

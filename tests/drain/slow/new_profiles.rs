@@ -12,7 +12,8 @@ async fn a_time_that_every_done_row_has_is_written_by_a_new_profile_and_missed_i
     let saved = "hold = 'row-lock'\ntable = 'outbox'\nstates = { ready = 'pending', done = 'done' }";
     let scene = Scene::on(server(), sql, saved).await;
     let suggested = scene.suggested();
-    scene.drain("false").ends_with(1, "warning: A success leaves printed_at empty").await;
+    scene.drain("true").ends_with(1, "a success leaves printed_at empty").await;
+    assert!(scene.ran().is_empty());
     scene.set_profile(&suggested);
     scene.drain("true").ends_with(0, "").await;
     assert_eq!(scene.text("select count(printed_at) from outbox").await, "7");

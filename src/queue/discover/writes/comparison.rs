@@ -25,16 +25,20 @@ impl Comparison {
         table: LayoutSql<'_>,
         wanted: &[Transition],
     ) -> Result<Self, Error> {
+        let mut differences = Vec::new();
+        if wanted.contains(&Transition::Claim) {
+            differences.extend(values::unknown_cancel_marks(table));
+        }
         if table.shape.columns.iter().any(|column| column.traits.plain_type.is_empty()) {
             return Ok(Self {
+                differences,
                 unchecked: Some("the table's constraints can't be read".to_owned()),
                 ..Self::default()
             });
         }
         let rows = Rows::read(session, table, wanted).await?;
-        let mut differences = Vec::new();
         if wanted.contains(&Transition::Claim) {
-            differences = lease::compare(table, &rows);
+            differences.extend(lease::compare(table, &rows));
         }
         // A state that wasn't read would pass for empty.
         if rows.trouble.is_none() {
@@ -43,6 +47,10 @@ impl Comparison {
                 differences.extend(values::compare(table, &rows, *at));
             }
         }
+        let intended = &table.layout.intended.0;
+        differences.retain(|difference| {
+            !difference.columns(table.layout).iter().any(|name| intended.contains(name))
+        });
         differences.sort_by_key(|difference| difference.harm);
         Ok(Self {
             differences,

@@ -1,6 +1,6 @@
 //! A way in which pgwake's rows would differ from the application's, and the change of the profile that ends it.
 
-use crate::model::{Fencing, JobState};
+use crate::model::{Fencing, JobState, LikelyHarm};
 use crate::queue::discover::recognize::choose_fencing;
 use crate::queue::profile::{
     AttemptLimit, AttemptsCount, Layout, Role, Shape, Transition, Written, toml_text,
@@ -38,6 +38,34 @@ pub(in crate::queue) struct Difference {
 impl Difference {
     pub(in crate::queue) fn has_fix(&self) -> bool {
         self.fix.is_some()
+    }
+
+    /// The columns that `intended` must list to accept it. Empty unless its harm is only likely, and it has a fix.
+    pub(super) fn columns(&self, layout: &Layout) -> Vec<String> {
+        match &self.fix {
+            _ if self.harm != Harm::Likely => Vec::new(),
+            Some(Fix::Write { column, .. } | Fix::Holder(column)) => vec![column.clone()],
+            Some(Fix::CancelMarks { columns, .. }) => {
+                columns.iter().filter(|name| !layout.uses(name)).cloned().collect()
+            }
+            Some(Fix::Count(_) | Fix::AttemptLimit(_)) => layout.all(Role::Attempts).to_vec(),
+            None => Vec::new(),
+        }
+    }
+
+    pub(in crate::queue) fn likely_harm(&self, layout: &Layout) -> Option<LikelyHarm> {
+        let columns = self.columns(layout);
+        if columns.is_empty() {
+            return None;
+        }
+        let names: Vec<String> =
+            layout.intended.0.iter().chain(&columns).map(|name| toml_text(name)).collect();
+        let way_out = format!(
+            "if the difference is intended, begin the profile with intended = [{}]",
+            names.join(", ")
+        );
+        let is_cancel_mark = matches!(self.fix, Some(Fix::CancelMarks { .. }));
+        Some(LikelyHarm { text: format!("{}; {}", self.describe(), clean(&way_out)), is_cancel_mark })
     }
 
     /// A sentence without its capital and its full stop.

@@ -46,7 +46,6 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
     let mut found = Vec::from_iter(this.rejected_by_check());
     if at == Transition::Claim {
         found.extend(table.claiming().columns().filter_map(|column| this.rejected_column(column)));
-        found.extend(this.unknown_cancel_mark());
     }
     for column in &table.shape.columns {
         let is_settled = table.layout.written(at, &column.name).is_some();
@@ -67,6 +66,29 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
         }
     }
     found
+}
+
+/// Only the catalog decides this.
+pub(super) fn unknown_cancel_marks(table: LayoutSql<'_>) -> Option<Difference> {
+    let layout = table.layout;
+    let mut marks = Vec::new();
+    for column in &table.shape.columns {
+        if is_cancel_mark(column) && !layout.uses(&column.name) && !layout.intended.0.contains(&column.name)
+        {
+            marks.push(column.name.clone());
+        }
+    }
+    if marks.is_empty() {
+        return None;
+    }
+    let columns = [layout.all(Role::CancelledAt), &marks].concat();
+    Some(Difference {
+        at: Transition::Claim,
+        harm: Harm::Likely,
+        ours: format!("ignores {}", marks.join(" and ")),
+        theirs: "that looks like a mark for cancelled jobs".to_owned(),
+        fix: Some(Fix::CancelMarks { columns, ends_fencing: layout.fencing.is_some() }),
+    })
 }
 
 impl Columns<'_> {
@@ -101,21 +123,6 @@ impl Columns<'_> {
         };
         let fix = self.table.is_writable(column).then(|| self.write(column, Written::Keep));
         Some(self.differs(Harm::Rejected, format!("writes {}", column.name), theirs.to_owned(), fix))
-    }
-
-    fn unknown_cancel_mark(self) -> Option<Difference> {
-        let layout = self.table.layout;
-        let mark = self
-            .table
-            .shape
-            .columns
-            .iter()
-            .find(|column| is_cancel_mark(column) && !layout.uses(&column.name))?;
-        let mut columns = layout.all(Role::CancelledAt).to_vec();
-        columns.push(mark.name.clone());
-        let fix = Fix::CancelMarks { columns, ends_fencing: layout.fencing.is_some() };
-        let theirs = "that looks like a mark for cancelled jobs".to_owned();
-        Some(self.differs(Harm::Likely, format!("ignores {}", mark.name), theirs, Some(fix)))
     }
 
     fn keeps_job_from_waiting(self, column: &Column) -> Option<Difference> {

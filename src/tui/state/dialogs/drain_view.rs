@@ -30,6 +30,8 @@ pub(in crate::tui) enum DrainStage {
     Reviewed,
     /// A person wants to change this line, in the dialog about the table.
     Changing(PlanLine),
+    /// The worker's writes can harm a job. Only a key of its own goes on.
+    Differs,
     Confirmed,
     CheckingCommand,
     Saving,
@@ -100,6 +102,14 @@ impl DrainView {
             }
             DrainStage::Refused(_) => close_on_any_leave(key),
             _ if key == Key::Esc => Outcome::Close,
+            DrainStage::Differs => {
+                match key {
+                    Key::Char('i') => self.enter(DrainStage::Confirmed),
+                    Key::Char('c') => self.enter(DrainStage::Unread),
+                    _ => return Outcome::Unused,
+                }
+                Outcome::Stay
+            }
             DrainStage::Tried(job) => self.tried_key(key, job.is_done),
             DrainStage::Failed { job, is_trial } => self.failed_key(key, job, is_trial),
             DrainStage::KeepsFailing(runs) => self.streak_key(key, runs),
@@ -153,7 +163,13 @@ impl DrainView {
     fn confirm(&mut self, runs_all: bool) {
         self.plan.trouble = self.plan.lack().map(str::to_owned);
         self.runs_all = runs_all;
-        self.enter(if self.plan.trouble.is_none() { DrainStage::Confirmed } else { DrainStage::Reviewed });
+        if self.plan.trouble.is_some() {
+            self.enter(DrainStage::Reviewed);
+        } else if self.plan.reviews.iter().any(|review| !review.harms.is_empty()) {
+            self.enter(DrainStage::Differs);
+        } else {
+            self.enter(DrainStage::Confirmed);
+        }
     }
 
     /// Enter goes on with all jobs only after one was done.

@@ -58,7 +58,7 @@ async fn no_action_and_no_worker_writes_the_time_of_creation() {
         let ran = run_with(&db, &profile, &["work", "--until-empty", "--", "false"]);
         let recorded = "select count(*) from mails where attempts > 0 and status <> 'running'";
         assert_eq!(number(&db.connect().await, recorded).await, 3, "{column}: {ran:?}");
-        assert_eq!(ran.code, 0, "{ran:?}");
+        assert!(ran.code == 1 && ran.err.contains("no job was done"), "{ran:?}");
     }
 }
 

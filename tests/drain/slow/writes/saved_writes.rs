@@ -1,4 +1,4 @@
-//! A saved profile writes what it says. Where the rows speak against that, it gets a warning, and only a lease that's over is refused.
+//! A saved profile writes what it says. Where the rows speak against that, it gets a warning, or a refusal with the fix.
 
 use crate::support::own_table::Own;
 
@@ -50,21 +50,31 @@ async fn a_lease_in_a_doubted_zone_is_refused_until_the_zone_is_set() {
 }
 
 #[tokio::test]
-async fn previews_name_the_holder_and_the_attempts_but_change_neither() {
+async fn an_action_with_a_harmful_difference_and_its_fix_is_refused_unless_that_is_intended() {
     let own = Own::new(&format!(
         "{TASKS} alter table tasks add pod text; update tasks set pod = 'a' where id = 1"
     ))
     .await;
-    let profile = own.profile(PROFILE);
-    for (action, column) in
-        [(&["release", "1", "--live"][..], "leaves pod set"), (&["retry", "2"], "leaves tries unchanged")]
-    {
-        for how in ["--dry-run", "--yes"] {
-            let ran = own.run(&[&["job"], action, &[how, "--profile", &profile]].concat());
-            assert!(ran.code == 0 && format!("{ran:?}").contains(column), "{ran:?}");
-        }
-    }
     let rows = "select string_agg(concat(status, tries, pod), ' ' order by id) from tasks where id <= 2";
+    let act = |action: &[&str], how: &str, profile: &str| {
+        own.run(&[&["job"], action, &[how, "--profile", &own.profile(profile)]].concat())
+    };
+    for (action, column) in [(&["release", "1", "--live"][..], "pod"), (&["retry", "2"], "tries")] {
+        let before = own.text(rows).await;
+        let setting = format!("intended = [\"{column}\"]");
+        for how in ["--dry-run", "--yes"] {
+            let ran = act(action, how, PROFILE);
+            assert!(
+                ran.code == 1
+                    && ran.err.contains(&format!("leaves {column}"))
+                    && ran.err.contains(&setting),
+                "{ran:?}"
+            );
+        }
+        assert_eq!(own.text(rows).await, before);
+        let ran = act(action, "--yes", &format!("{setting}\n{PROFILE}"));
+        assert!(ran.code == 0 && !ran.err.contains("leaves"), "{ran:?}");
+    }
     assert_eq!(own.text(rows).await, "new1a new4");
 }
 
