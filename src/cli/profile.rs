@@ -231,6 +231,9 @@ async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview,
         && let Some(review) = queue.review_work(session, false).await?
     {
         all.warnings.extend(review.refusal.map(|why| format!("A worker can't start: {why}.")));
+        all.warnings.extend(
+            queue.may_hide_from_claims(session).await?.then(|| crate::queue::HIDDEN_FROM_CLAIMS.to_owned()),
+        );
         all.warnings.extend(review.warnings);
         all.unchecked = review.unchecked;
     } else {

@@ -99,6 +99,8 @@ Environment variables of the command:
 pub(super) const REPEAT_STOP: Duration = Duration::from_millis(250);
 /// Exit code when the fate of a job is unknown, or `--until-empty` leaves due jobs.
 const JOBS_LEFT: u8 = 3;
+const MAY_BE_HIDDEN: &str = "due jobs may be left, because row security may hide them from this role; \
+     if that's intended, set expect_hidden_jobs = true under [worker] in the configuration file";
 
 pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let options = Options { listen: args.listen, ..Options::load_writable(connect, args.conninfo)? };
@@ -152,7 +154,7 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let queues = configured_queues(connect, &found.handling);
     let worker =
         Worker { setup, queues, policy, handler, sink: log_events(writer.clone()), writer: writer.clone() };
-    let Ending { summary, trouble, failing_queue } = worker.run().await?;
+    let Ending { summary, trouble, failing_queue, may_miss_jobs } = worker.run().await?;
     let line = totals(&summary, prunes);
     writer.write(move || drop(print(&line)));
     writer.flush();
@@ -169,7 +171,8 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
         }
         return Err(Failure { notes, ..Failure::failed(trouble) });
     }
-    if let Some(why) = what_is_left(&summary, worker.setup.until_empty) {
+    let hidden = (may_miss_jobs && worker.setup.until_empty).then(|| MAY_BE_HIDDEN.to_owned());
+    if let Some(why) = what_is_left(&summary, worker.setup.until_empty).or(hidden) {
         return Err(Failure { code: JOBS_LEFT, ..Failure::failed(why) });
     }
     match what_has_failed(&summary) {

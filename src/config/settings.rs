@@ -195,6 +195,8 @@ pub struct Handling {
     pub types: Vec<String>,
     /// Queues to work on. Empty: the one that the dashboard shows, and `pgwake work` needs a name.
     pub queues: Vec<String>,
+    /// Whether row security is meant to give the worker only some of the jobs.
+    pub expects_hidden_jobs: bool,
     /// Whether `concurrency` was set, even to its default value.
     pub is_concurrency_set: bool,
     /// The same for `fallback`.

@@ -159,6 +159,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("worker", "job_timeout", "Stop a command that takes longer, or \"off\". That's a failed attempt.", handling.job_timeout, limit, show_limit),
     row!("worker", "queues", "Work only on these queues, as in [\"jobs\", \"billing\"].\n# Empty: the queue that the dashboard shows, and `pgwake work` needs --queue or --profile.", handling.queues, words, show),
     row!("worker", "types", "Run only jobs of these types, as in [\"mail\", \"pdf\"]. Empty: all types.", handling.types, words, show),
+    row!("worker", "expect_hidden_jobs", "Row security is meant to give this worker only some jobs, such as one tenant's.\n# Otherwise it warns of that, and `pgwake work --until-empty` exits with 3.", handling.expects_hidden_jobs, switch, show),
     row!("worker", "batch", "Jobs per claim.", worker.batch, jobs, show),
     Setting {
         section: "worker",

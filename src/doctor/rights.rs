@@ -54,7 +54,7 @@ pub(super) async fn of_tables(
         (&profile.table, Type::TEXT),
         (&columns, Type::TEXT_ARRAY),
     ];
-    let sql = fill!("rights_tables.sql", applies = policies::APPLIES, is_open = policies::IS_OPEN);
+    let sql = fill!("rights_tables.sql", applies = policies::APPLIES, is_open = policies::is_open());
     session.query_catalog(&sql, &params).await?.iter().map(table_right).collect()
 }
 

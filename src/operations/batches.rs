@@ -3,16 +3,23 @@
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
+use tokio::time::sleep;
+
 use super::Stopper;
 use super::undo_file::UndoWriter;
 use crate::model::{ActionEvent, Ended, Message, MessageSink, ShownJob, Trouble};
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
+use crate::queue::{Aim, Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
 
 /// Number of jobs changed per transaction, at first and on a shared connection. Each batch sends one wake-up.
 const BATCH: usize = 100;
 const LARGEST_BATCH: usize = 1_000;
+/// The most that the saved values of a batch may take. They must cross a slow link within a statement's time limit.
+const MOST_BYTES: usize = 1 << 20;
+/// How often a give-up looks for a few jobs that weren't as shown. A relay that retries a job has it much of the time.
+const LOOKS: u32 = 4;
+const BETWEEN_LOOKS: Duration = Duration::from_millis(150);
 /// A batch that takes the server less than this doubles the next one. One that takes twice as long halves it.
 const QUICK: Duration = Duration::from_millis(250);
 /// Maximum number of jobs or workers that a message lists by name.
@@ -56,24 +63,32 @@ pub(super) struct Batches<'a> {
     pub sink: &'a dyn MessageSink,
 }
 
+/// One go through some jobs.
+#[derive(Clone, Copy)]
+struct Pass<'a> {
+    change: Change<'a>,
+    aim: Aim,
+    is_last: bool,
+}
+
 impl Batches<'_> {
     async fn write(
         self,
-        change: Change<'_>,
+        Pass { change, aim, .. }: Pass<'_>,
         writer: &mut Writer<'_>,
         jobs: &[ShownJob],
     ) -> Result<FoundJobs, Error> {
         let Self { session, queue, .. } = self;
         match writer {
-            Writer::Plain => queue.change_batch(session, change, jobs, None).await,
+            Writer::Plain => queue.change_batch(session, change, aim, jobs, None).await,
             Writer::Saving(saving) if !jobs.iter().any(|job| queue.is_saved_for_undo(job)) => {
-                let found = queue.change_batch(session, change, jobs, None).await?;
+                let found = queue.change_batch(session, change, aim, jobs, None).await?;
                 saving.running += found.changed.jobs;
                 Ok(found)
             }
             Writer::Saving(Saving { plan, file, jobs: saved, kept_open, .. }) => {
                 let saver = Saver { plan, save: &mut |batch| file.add(batch), jobs: saved, kept_open };
-                queue.change_batch(session, change, jobs, Some(saver)).await
+                queue.change_batch(session, change, aim, jobs, Some(saver)).await
             }
             Writer::Restoring(plan, all) => {
                 let versions: HashSet<&String> = jobs.iter().map(|job| &job.version).collect();
@@ -83,31 +98,72 @@ impl Batches<'_> {
         }
     }
 
+    /// The sizes of the jobs' saved values, by version. They only choose the batches, so a read that fails is no error.
+    async fn saved_bytes(self, aim: Aim, writer: &Writer<'_>, jobs: &[ShownJob]) -> HashMap<String, usize> {
+        match writer {
+            Writer::Saving(saving) if jobs.len() > 1 => {
+                self.queue.saved_bytes(self.session, aim, &saving.plan, jobs).await.unwrap_or_default()
+            }
+            Writer::Restoring(_, all) => {
+                all.iter().map(|job| (job.row.version.clone(), job.saved_bytes())).collect()
+            }
+            _ => HashMap::new(),
+        }
+    }
+
     /// Changes jobs in batches, and adds to `tally`. Checks the stopper before each batch, and calls `after_batch` with its jobs.
     pub(super) async fn change(
         self,
-        mut change: Change<'_>,
+        change: Change<'_>,
         mut writer: Writer<'_>,
         jobs: &[ShownJob],
         tally: &mut Tally,
         mut after_batch: impl FnMut(&[ShownJob], &Tally),
     ) {
+        let first = Pass { change, aim: Aim::AsShown, is_last: false };
+        let mut missed = Box::pin(self.pass(first, &mut writer, jobs, tally, &mut after_batch)).await;
+        let mut looks = 0;
+        while !missed.is_empty() && !tally.has_ended_early() {
+            if looks > 0 {
+                sleep(BETWEEN_LOOKS).await;
+            }
+            looks += 1;
+            let again =
+                Pass { change, aim: Aim::FailedAgain, is_last: looks == LOOKS || missed.len() > BATCH };
+            missed = Box::pin(self.pass(again, &mut writer, &missed, tally, &mut after_batch)).await;
+        }
+    }
+
+    /// Returns the jobs that it leaves to the next pass. `tally` doesn't have them yet.
+    async fn pass(
+        self,
+        mut pass: Pass<'_>,
+        writer: &mut Writer<'_>,
+        jobs: &[ShownJob],
+        tally: &mut Tally,
+        after_batch: &mut impl FnMut(&[ShownJob], &Tally),
+    ) -> Vec<ShownJob> {
         let Self { session, stopper, sink, .. } = self;
-        let mut left: Vec<&[ShownJob]> = by_case(change.action, jobs).collect();
+        let Change { action, many, .. } = pass.change;
+        let bytes = Box::pin(self.saved_bytes(pass.aim, writer, jobs)).await;
+        let mut missed = Vec::new();
+        let mut left: Vec<&[ShownJob]> = by_case(action, jobs).collect();
         left.reverse();
         while let Some(run) = left.pop() {
             // A list of ids starts with one job, so that the first results come at once.
-            let size = tally.batch_size.unwrap_or(if change.many { BATCH } else { 1 });
+            let size = tally.batch_size.unwrap_or(if many { BATCH } else { 1 });
             let size = size.min(if session.shares_connection() { BATCH } else { LARGEST_BATCH });
-            let (jobs, later) = run.split_at(size.min(run.len()));
+            let (jobs, later) = run.split_at(jobs_that_fit(&run[..size.min(run.len())], &bytes));
             left.extend((!later.is_empty()).then_some(later));
             let began = session.server_time();
             if stopper.is_stopped() {
                 tally.stopped = true;
                 break;
             }
-            match Box::pin(self.write(change, &mut writer, jobs)).await {
+            let mut may_follow = false;
+            match Box::pin(self.write(pass, writer, jobs)).await {
                 Ok(FoundJobs { changed, jobs: found }) => {
+                    may_follow = !pass.is_last;
                     let has_ready_jobs =
                         found.iter().any(|job| job.fate == Fate::Changed { outcome: None });
                     for job in found {
@@ -116,8 +172,8 @@ impl Batches<'_> {
                     }
                     tally.done += changed.jobs;
                     tally.refused += changed.found.saturating_sub(changed.jobs);
-                    if has_ready_jobs && (changed.wakeups > 0 || !change.wake) {
-                        tally.woke = Some(change.wake);
+                    if has_ready_jobs && (changed.wakeups > 0 || !pass.change.wake) {
+                        tally.woke = Some(pass.change.wake);
                     }
                 }
                 Err(e)
@@ -130,13 +186,13 @@ impl Batches<'_> {
                 }
                 Err(e) => {
                     let is_limit = e.sqlstate() == Some(sqlstate::PROGRAM_LIMIT_EXCEEDED);
-                    if is_limit && change.wake {
+                    if is_limit && pass.change.wake {
                         // The notification queue may be full, so retry the batch without the wake-up.
-                        change.wake = false;
+                        pass.change.wake = false;
                         left.push(jobs);
                         continue;
                     }
-                    change.wake |= is_limit;
+                    pass.change.wake |= is_limit;
                     if !is_limit && !e.is_about_a_row() && !e.is_retryable() {
                         tally.trouble = Some(e);
                         break;
@@ -154,11 +210,29 @@ impl Batches<'_> {
                 }
             }
             tally.batch_size = Some(next_size(size, jobs.len(), session.server_time() - began));
-            tally.handled += jobs.len() as u64;
-            after_batch(jobs, tally);
+            let is_missed = |job: &ShownJob| {
+                may_follow && Aim::may_follow(action, job) && !tally.fates.contains_key(&job.version)
+            };
+            let (later, handled): (Vec<_>, Vec<_>) = jobs.iter().cloned().partition(is_missed);
+            missed.extend(later);
+            tally.handled += handled.len() as u64;
+            after_batch(&handled, tally);
             sink.emit(Message::Action(ActionEvent::Progress(tally.handled)));
         }
+        missed
     }
+}
+
+/// How many of the first jobs stay within [`MOST_BYTES`]. It's at least one.
+fn jobs_that_fit(jobs: &[ShownJob], bytes: &HashMap<String, usize>) -> usize {
+    let mut sum = 0;
+    for (at, job) in jobs.iter().enumerate() {
+        sum += bytes.get(&job.version).copied().unwrap_or(0);
+        if sum > MOST_BYTES {
+            return at.max(1);
+        }
+    }
+    jobs.len()
 }
 
 /// A batch that wasn't full says nothing about a larger one.
@@ -221,10 +295,15 @@ impl Tally {
         }
     }
 
+    /// The jobs that were tried, but had changed or were locked.
+    pub(super) fn missed(&self) -> u64 {
+        self.handled.saturating_sub(self.done + self.refused + self.failed.len() as u64)
+    }
+
     /// A summary such as `39 jobs released, job 7 skipped: 23505 duplicate key`, for the verb `release` and its form `released`.
     pub(super) fn text(&self, verb: &str, done: &str, of: u64) -> String {
         let failed = self.failed.len() as u64;
-        let changed = self.handled - (self.done + self.refused + failed).min(self.handled);
+        let changed = self.missed();
         if self.done == 0 && changed == of {
             return format!(
                 "nothing to {verb}: all {} changed or were locked meanwhile",

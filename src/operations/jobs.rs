@@ -7,8 +7,8 @@ use tokio::join;
 
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
-    Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name, release,
-    running_jobs, undo,
+    Operator, careful_retry, caveats, command, hidden_jobs, listed, matching, one_job, operator_name,
+    release, running_jobs, undo,
 };
 use crate::model::{Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
@@ -44,10 +44,11 @@ impl Operator {
         let is_release = action == JobAction::Release;
         let doubt =
             async { if is_release { queue.lease_doubt(session).await } else { Ok(LeaseDoubt::default()) } };
-        let (doubt, now) = join!(doubt, queue::server_now(session));
-        let (doubt, now) = (doubt?, now?);
+        let (doubt, now, may_hide_jobs) =
+            join!(doubt, queue::server_now(session), Box::pin(queue.may_hide_rows(session)));
+        let (doubt, now, may_hide_jobs) = (doubt?, now?, may_hide_jobs?);
         let which = with_fixed_times(queue, asked, now)?;
-        let scene = one_job::Scene { session, queue, action, doubt: &doubt, now };
+        let scene = one_job::Scene { session, queue, action, doubt: &doubt, now, may_hide_jobs };
         let mut last_added = None;
         match &which {
             Which::Job(id) => one_job::preview(scene, &mut preview, id).await?,
@@ -64,6 +65,9 @@ impl Operator {
                 Some(refusal) => *refusal += &format!("; {why}"),
                 None => preview.warnings.push(format!("Leases may end later than they seem to: {why}.")),
             }
+        }
+        if may_hide_jobs {
+            hidden_jobs::add_to(&mut preview, &which);
         }
         if preview.refusal.is_some() {
             return Ok(preview);
@@ -151,6 +155,9 @@ impl Operator {
             (Which::Job(id), _) => one_job::result(session, queue, action, id, preview, &tally).await,
             _ => tally.text(action.word(), &done_words(queue, action, preview), preview.jobs.len() as u64),
         };
+        if action == JobAction::GiveUp && tally.missed() > 0 && !matches!(which, Which::Job(_)) {
+            ended.text += &format!("; {}", one_job::REPEAT_GIVE_UP);
+        }
         ended.text += tally.wake_up_text();
         if let Some(left_out) = &preview.left_out {
             ended.text += &format!("; {left_out}");

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::batches::{NAMED, Tally};
 use super::examples::add_types;
-use super::one_job::{DECLINED, Scene, add_live, case_of, changed_text, describe};
+use super::one_job::{DECLINED, REPEAT_GIVE_UP, Scene, add_live, case_of, changed_text, describe};
 use crate::model::{
     ActionEvent, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Message, MessageSink,
     Preview, ShownJob,
@@ -17,6 +17,7 @@ use crate::search::TimeRange;
 use crate::text::{clean, counted};
 
 const STOPPED: &str = "given up or cancelled, so a retry needs --cancelled";
+const MISSED: &str = "it has changed meanwhile, or another session has locked it";
 
 pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobMatch) -> Result<(), Error> {
     let Scene { session, queue, action, .. } = scene;
@@ -175,7 +176,8 @@ impl<'a> Results<'a> {
                 (Some(Fate::Skipped(skip)), _) => &skip.text,
                 (None, Some((_, why))) => why,
                 (Some(Fate::Declined), _) => DECLINED,
-                (None, None) => "it has changed meanwhile, or another session has locked it",
+                (None, None) if self.action == JobAction::GiveUp => &format!("{MISSED}; {REPEAT_GIVE_UP}"),
+                (None, None) => MISSED,
             };
             self.all.push(JobResult {
                 id: id.clone(),

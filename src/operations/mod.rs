@@ -8,6 +8,7 @@ mod caveats;
 mod command;
 mod examples;
 mod failed_preview;
+mod hidden_jobs;
 mod idle_queue;
 mod ids;
 mod jobs;
@@ -44,6 +45,7 @@ use audit::{ChangedJobs, Line};
 pub use audit::{audit_path, operator_name};
 use batches::JobsChanged;
 pub(crate) use failed_preview::failed_preview;
+pub(crate) use hidden_jobs::OR_HIDDEN;
 pub(crate) use ids::{ensure_few_enough, parse_ids, plain_id};
 pub(crate) use one_job::add_live;
 pub(crate) use release::note_dead_workers;
@@ -209,15 +211,21 @@ impl Operator {
             is_audited: false,
         };
         let began = chrono::Utc::now();
-        let changed = match &preview.operation {
+        let mut changed = match &preview.operation {
             Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
             Operation::Wake { queue } => self.wake(queue).await.map(plain),
-            Operation::Pause { queue, job_type, on } => self.pause(queue, job_type, *on).await.map(plain),
+            Operation::Pause { queue, job_type, on } => {
+                self.pause(preview, queue, job_type, *on).await.map(plain)
+            }
             Operation::Undo { queue, file, same_database } => {
                 self.run_undo(preview, queue, file, *same_database).await
             }
             Operation::End { how, session, .. } => self.end_session(*how, session).await.map(plain),
         };
+        if let (Ok(JobsChanged { ended, .. }), Some(hidden)) = (&mut changed, &preview.hidden_jobs) {
+            ended.ok = false;
+            ended.text += &format!("; {hidden}");
+        }
         let mut lines =
             self.audit_lines(Line::new(&self.conninfo.address(), queue, how), preview, &changed);
         if let Some(first) = lines.first_mut()

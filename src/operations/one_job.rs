@@ -3,6 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::Tally;
+use super::hidden_jobs::OR_HIDDEN;
 use crate::model::{Hindrance, Holder, JobAction, JobFacts, JobRow, JobState, Preview};
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
@@ -11,6 +12,10 @@ use crate::queue::{Fate, LeaseDoubt, Queue};
 use crate::text::{age, ago, clean, job_name};
 
 pub(super) const DECLINED: &str = "its library doesn't allow it yet";
+
+const ONCE_IT_WAITS: &str = "repeat this when its attempt has ended, or stop its worker first";
+/// What to do about the jobs that a give-up of several has missed.
+pub(super) const REPEAT_GIVE_UP: &str = "a job that runs isn't given up, so repeat this if it waits again";
 
 /// What the preview of an action on jobs goes by.
 #[derive(Clone, Copy)]
@@ -21,6 +26,8 @@ pub(super) struct Scene<'a> {
     pub doubt: &'a LeaseDoubt,
     /// The server's time.
     pub now: DateTime<Utc>,
+    /// Whether row security may hide some from this role.
+    pub may_hide_jobs: bool,
 }
 
 impl Scene<'_> {
@@ -36,7 +43,7 @@ impl Scene<'_> {
         } else if named.malformed.contains(&at) {
             format!("queue {name} has no ids of this form")
         } else {
-            format!("not in queue {name}")
+            format!("not in queue {name}{}", if self.may_hide_jobs { OR_HIDDEN } else { "" })
         }
     }
 
@@ -191,9 +198,9 @@ pub(super) async fn result(
         (Some(Fate::Skipped(skip)), _) => skip.text.clone(),
         (None, Some((_, why))) => why.clone(),
         (Some(Fate::Declined), _) => DECLINED.to_owned(),
-        (None, None) => {
-            why_unchanged(session, queue, id, preview).await.unwrap_or_else(|e| e.details().to_string())
-        }
+        (None, None) => why_unchanged(session, queue, action, id, preview)
+            .await
+            .unwrap_or_else(|e| e.details().to_string()),
     };
     format!("nothing was changed: {why}")
 }
@@ -202,15 +209,31 @@ pub(super) async fn result(
 async fn why_unchanged(
     session: &Session,
     queue: &Queue,
+    action: JobAction,
     id: &str,
     preview: &Preview,
 ) -> Result<String, Error> {
+    let was_waiting = preview.jobs.iter().all(|job| job.state != Some(JobState::Running));
+    let advice = |text: &str| {
+        if action == JobAction::GiveUp && was_waiting { format!("; {text}") } else { String::new() }
+    };
     let Some(job) = queue.named_jobs(session, &[id.to_owned()]).await?.found.remove(&0) else {
+        if queue.has_no_key() || queue.ways().retry_adds_row {
+            let other_id = advice(
+                "if it has run again, it has another id now, so look it up, or give it up by its type",
+            );
+            return Ok(format!("the job is no longer in the table{other_id}"));
+        }
         return Ok("the job is no longer in the table".to_owned());
     };
-    if preview.jobs.contains(&job.shown) {
-        return Ok("another session has locked the job".to_owned());
+    if preview.jobs.iter().any(|shown| shown.version == job.shown.version) {
+        return Ok(format!("another session has locked the job{}", advice(ONCE_IT_WAITS)));
     }
     let worker = job.facts.row.holder.as_ref().map_or_else(String::new, |w| format!(", held by {w}"));
-    Ok(format!("it has changed meanwhile: {}{worker}", describe(&job.facts)))
+    let next = match job.facts.row.state {
+        Some(JobState::Running) => ONCE_IT_WAITS,
+        Some(state) if state.is_finished() => "it has ended, so there's nothing to give up",
+        _ => "look at it, and repeat this if you still want to give it up",
+    };
+    Ok(format!("it has changed meanwhile: {}{worker}{}", describe(&job.facts), advice(next)))
 }

@@ -2,11 +2,12 @@
 
 use chrono::{DateTime, Utc};
 
+use super::type_names::advice_for_unknown;
 use super::{Operator, operator_name};
 use crate::model::{JobState, Operation, Pause, Preview};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::{Queue, QueueError};
-use crate::text::{age, ago, clean, counted, shell_command};
+use crate::text::{age, ago, clean, counted, did_you_mean, shell_command};
 
 /// Cap on the count of ready jobs in the preview for resuming.
 const MOST_COUNTED: i64 = 100_000;
@@ -85,7 +86,10 @@ impl Operator {
                 return wrong("the whole queue is paused, not this type; resume it with --all");
             }
             (false, None) if Pause::is_list_cut(pauses.len()) => None,
-            (false, None) => Some("not paused".to_owned()),
+            (false, None) => {
+                let paused = pauses.iter().map(|pause| pause.job_type.as_str());
+                Some(format!("not paused{}", did_you_mean(job_type, paused)))
+            }
             (false, Some(pause)) => {
                 let since = pause.lasted(now).map_or_else(|| "at an unknown time".to_owned(), ago);
                 preview.facts.push(("paused".to_owned(), format!("{since}{}", pause.by_whom())));
@@ -98,11 +102,26 @@ impl Operator {
             }
             (true, None) => None,
         };
+        // A type may be paused before its first job comes, so this is no refusal.
+        if on
+            && let Some(advice) =
+                Box::pin(advice_for_unknown(session, std::slice::from_ref(queue), job_type)).await
+        {
+            let seen = if queue.may_hide_rows(session).await? { " that this role sees" } else { "" };
+            let what = if names_queues { "is in the queue" } else { "has the type" };
+            let none = format!("no job{seen} {what} {}", clean(job_type));
+            match &mut preview.refusal {
+                Some(refusal) => *refusal += &format!(", but {none}{advice}"),
+                None => preview.warnings.push(format!("{none}{advice}")),
+            }
+            preview.left_out = Some(none);
+        }
         Ok(preview)
     }
 
     pub(super) async fn pause(
         &mut self,
+        preview: &Preview,
         name: &str,
         job_type: &str,
         on: bool,
@@ -113,7 +132,10 @@ impl Operator {
         let changed = queue.set_paused(session, job_type, by.as_deref()).await?;
         let what = if job_type.is_empty() { "all jobs".to_owned() } else { clean(job_type) };
         let text = match (changed, on) {
-            (true, true) => format!("{what} paused"),
+            (true, true) => match &preview.left_out {
+                Some(none) => format!("the pause is set, but {none}"),
+                None => format!("{what} paused"),
+            },
             (true, false) => match old_jobs {
                 Some(old_jobs) => format!("{what} resumed; {old_jobs}"),
                 None => format!("{what} resumed"),

@@ -129,6 +129,7 @@ mod tests {
                 place: String::new(),
                 version: String::new(),
                 state: None,
+                traits: None,
             });
             let may_be_live = letter.eq_ignore_ascii_case(&'l').then(|| "live".to_owned());
             release.leases.push(HeldLease { id, may_be_live, ..HeldLease::default() });

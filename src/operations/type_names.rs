@@ -5,7 +5,7 @@ use futures_util::future::join_all;
 use crate::model::{JobState, TypeCount};
 use crate::postgres::Session;
 use crate::queue::Queue;
-use crate::text::clean;
+use crate::text::{clean, did_you_mean};
 
 /// The types of this many jobs of each state are looked at.
 const MOST_READ: i64 = 10_000;
@@ -17,22 +17,52 @@ pub(crate) async fn types_shortened_to(
     queues: &[Queue],
     wanted: &str,
 ) -> Vec<TypeCount> {
-    let mut found: Vec<TypeCount> = Vec::new();
-    if wanted.is_empty() {
-        return found;
+    with_short_name(wanted, other_types(session, queues, wanted).await.unwrap_or_default())
+}
+
+/// For a type that no job has: advice such as `; did you mean invoice?`, or an empty text. `None` if a job has it, or may have.
+pub(crate) async fn advice_for_unknown(
+    session: &Session,
+    queues: &[Queue],
+    wanted: &str,
+) -> Option<String> {
+    let types = other_types(session, queues, wanted).await?;
+    for queue in queues {
+        // The types above have only those done jobs whose start is known.
+        if !matches!(queue.has_done_type(session, wanted, MOST_READ.unsigned_abs()).await, Ok(false)) {
+            return None;
+        }
     }
+    let in_full = with_short_name(wanted, types.clone());
+    if !in_full.is_empty() {
+        return Some(format!("; {}", ask_for_full_name(&in_full)));
+    }
+    let mut names = Vec::new();
+    for of in &types {
+        names.push(of.job_type.as_str());
+        names.extend(of.named_queue.as_deref());
+    }
+    Some(clean(&did_you_mean(wanted, names)))
+}
+
+/// The types that the queues have. `None` if a type or a named queue has exactly the name `wanted`, or may have.
+async fn other_types(session: &Session, queues: &[Queue], wanted: &str) -> Option<Vec<TypeCount>> {
+    if wanted.is_empty() {
+        return None;
+    }
+    let mut found = Vec::new();
     for queue in queues {
         if !matches!(queue.find_id(session, wanted).await, Ok(None)) {
-            return Vec::new();
+            return None;
         }
         for of in read_types(session, queue).await {
             if of.job_type == wanted || of.named_queue.as_deref() == Some(wanted) {
-                return Vec::new();
+                return None;
             }
             found.push(of);
         }
     }
-    with_short_name(wanted, found)
+    Some(found)
 }
 
 /// The types among the first jobs of each state that can be read. A type comes once for each of its states.

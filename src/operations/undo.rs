@@ -150,9 +150,17 @@ impl Operator {
         let others = saved.saturating_sub(preview.jobs.len() as u64);
         let mut reasons = Vec::from_iter(file.flaw());
         if others > 0 {
+            let hidden = if queue.may_hide_rows(session).await? {
+                ", or hidden from this role by row security"
+            } else {
+                ""
+            };
             reasons.insert(
                 0,
-                format!("{} left alone: changed or deleted since the give-up", counted(others, "job")),
+                format!(
+                    "{} left alone: changed or deleted since the give-up{hidden}",
+                    counted(others, "job")
+                ),
             );
         }
         preview.left_out = (!reasons.is_empty()).then(|| reasons.join("; "));

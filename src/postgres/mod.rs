@@ -43,7 +43,7 @@ pub(crate) use connection::{
 #[cfg(feature = "internals")]
 pub use conninfo::{Endpoint, Host, SslMode};
 pub(crate) use error::{NO_SOCKET, clean_column, column, count_column, text_column, texts_column};
-pub(crate) use late_commit::{Planned, Transaction};
+pub(crate) use late_commit::Begun;
 pub(crate) use logins::{Turn, forget_wrong_password};
 pub(crate) use outages::{Outage, Outages};
 pub(crate) use privacy::{Privacy, on_plain_text};

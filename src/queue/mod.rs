@@ -39,6 +39,7 @@ pub(crate) use discover::*;
 pub(crate) use local_reports::{LocalReport, LocalReports};
 pub(crate) use observe::*;
 pub(crate) use own_schema::WATCH;
+pub(crate) use row_security::HIDDEN_FROM_CLAIMS;
 pub(crate) use schema::{OpenFunctions, Recognized};
 pub(crate) use sql::SentRows;
 pub(crate) use work::*;

@@ -138,6 +138,8 @@ pub(crate) struct Ending {
     pub trouble: Option<WorkerError>,
     /// The first queue in which a job has failed.
     pub failing_queue: Option<String>,
+    /// Whether row security may have kept jobs from it, and nobody has said that it should.
+    pub may_miss_jobs: bool,
 }
 
 impl Ending {
@@ -338,7 +340,7 @@ pub(crate) async fn run_on(
         }
     };
     let changes = changes::catalog_check::CatalogCheck::before_opening(&session).await;
-    let Opened { queues, reviews } =
+    let Opened { queues, reviews, may_miss_jobs } =
         Box::pin(open(&session, &setup, scope, handler.as_ref(), sink.as_ref())).await?;
     session.name_served_tables(&table_words(&queues));
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
@@ -392,6 +394,7 @@ pub(crate) async fn run_on(
     }
     run.heartbeat.report_locally(scope.local);
     let mut ending = run.run().await;
+    ending.may_miss_jobs = may_miss_jobs;
     ending.summary.pruned = pruner.stop().await;
     Ok(ending)
 }

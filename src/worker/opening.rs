@@ -38,12 +38,16 @@ pub(super) struct Opened {
     pub queues: Vec<Queue>,
     /// One for each hand-written table.
     pub reviews: Vec<WorkReview>,
+    /// Whether row security may keep jobs from it, and nobody has said that it should.
+    pub may_miss_jobs: bool,
 }
 
 pub(super) async fn open(
     session: &Session,
     setup: &Setup,
-    Scope { names, is_trial, policy: Policy { concurrency, refuses, .. }, .. }: Scope<'_>,
+    Scope { names, is_trial, policy: Policy { concurrency, refuses, expects_hidden_jobs, .. }, .. }: Scope<
+        '_,
+    >,
     handler: &dyn AnyHandler,
     sink: &dyn MessageSink,
 ) -> Result<Opened, WorkerError> {
@@ -65,11 +69,14 @@ pub(super) async fn open(
     for queue in &queues {
         ensure_workable(queue, handler, setup.settings.keep)?;
     }
+    let mut hiding = Vec::new();
     for batch in queues.chunks(queue::BATCH) {
         let relations: Vec<String> = batch.iter().map(|queue| queue.profile().relation()).collect();
         let checks = relations.iter().map(|relation| session.ensure_trusted(Used::Written(relation)));
         join_all(checks).await.into_iter().collect::<Result<(), _>>()?;
-        join_all(batch.iter().map(|queue| warn_of_policy(session, queue, sink))).await;
+        if !expects_hidden_jobs {
+            hiding.extend(find_hiding(session, batch, sink).await?);
+        }
     }
     let mut reviews = Vec::new();
     for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
@@ -92,6 +99,10 @@ pub(super) async fn open(
             .collect();
         if !harms.is_empty() {
             return Err(WorkerError::UnfitQueue(review.queue, harms.join(". Also, ")));
+        }
+        if hiding.contains(&review.queue) {
+            review.warnings.insert(0, queue::HIDDEN_FROM_CLAIMS.to_owned());
+            review.grave_warnings += 1;
         }
         review.warnings.extend(support.and_then(|support| support.warning));
         if has_rows {
@@ -116,19 +127,28 @@ pub(super) async fn open(
         review.notes.extend(queue.work_caveats());
         reviews.push(review);
     }
-    Ok(Opened { queues, reviews })
+    Ok(Opened { queues, reviews, may_miss_jobs: !hiding.is_empty() })
 }
 
-/// A hand-written table has this warning in its review.
-async fn warn_of_policy(session: &Session, queue: &Queue, sink: &dyn MessageSink) {
-    if !queue.profile().is_hand_written()
-        && let Some(warning) = queue.policy_warning(session).await
-    {
-        sink.emit(Message::Note(Note {
-            warn: true,
-            text: format!("{}: warning: {warning}", queue.name()),
-        }));
+/// The names of the queues in which row security may keep jobs from the worker. Warns of those that get no review.
+async fn find_hiding(
+    session: &Session,
+    queues: &[Queue],
+    sink: &dyn MessageSink,
+) -> Result<Vec<String>, WorkerError> {
+    let answers = join_all(queues.iter().map(|queue| queue.may_hide_from_claims(session))).await;
+    let mut names = Vec::new();
+    for (queue, may_hide) in queues.iter().zip(answers) {
+        if !may_hide? {
+            continue;
+        }
+        names.push(queue.name().to_owned());
+        if !queue.profile().is_hand_written() {
+            let text = format!("{}: warning: {}", queue.name(), queue::HIDDEN_FROM_CLAIMS);
+            sink.emit(Message::Note(Note { warn: true, text }));
+        }
     }
+    Ok(names)
 }
 
 /// Says what the worker is about to do on this many queues.

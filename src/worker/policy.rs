@@ -12,6 +12,8 @@ pub(crate) struct Policy {
     pub polls: bool,
     pub brake: Brake,
     pub refuses: Refuses,
+    /// Whether row security is meant to give it only some of the jobs.
+    pub expects_hidden_jobs: bool,
 }
 
 /// The differences from the application's rows at which a worker doesn't start, although each might be intended.
@@ -70,6 +72,12 @@ impl Policy {
                 Concurrency::Everywhere
             }
         };
-        Self { concurrency, polls: !handling.is_fallback_set, brake, refuses: Refuses::default() }
+        Self {
+            concurrency,
+            polls: !handling.is_fallback_set,
+            brake,
+            refuses: Refuses::default(),
+            expects_hidden_jobs: handling.expects_hidden_jobs,
+        }
     }
 }

@@ -171,7 +171,12 @@ impl Run {
         let trouble = self.trouble.take().map(|trouble| self.report_trouble(trouble, done));
         let failing =
             self.served.iter().find(|s| s.failed_for_good > 0 || s.stats.counters.jobs_failed > 0);
-        Ending { summary, trouble, failing_queue: failing.map(|served| served.queue.name().to_owned()) }
+        Ending {
+            summary,
+            trouble,
+            failing_queue: failing.map(|served| served.queue.name().to_owned()),
+            may_miss_jobs: false,
+        }
     }
 
     fn report_trouble(&self, Trouble { queue, mut why, failure }: Trouble, done: u64) -> WorkerError {

@@ -64,6 +64,7 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
         place: format!("(0,{n})"),
         version: "1 1".into(),
         state: None,
+        traits: None,
     };
     preview.jobs = (1..=jobs).map(job).collect();
     preview

@@ -16,7 +16,6 @@ use crate::cli::{
     Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err, print_warnings,
 };
 use crate::model::{ActionEvent, Ended, JobAction, Message, MessageSink, Operation, Preview, Which};
-use crate::operations::type_names::{ask_for_full_name, types_shortened_to};
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
 use crate::text::{clean, count, counted, quote_shell};
@@ -109,15 +108,6 @@ async fn run_each(
         }
         all => all.to_vec(),
     };
-    if let Some(Operation::Pause { job_type, .. }) = queues.first().map(|queue| operation(queue.name()))
-        && let types @ [_, ..] = Box::pin(types_shortened_to(&session, &queues, &job_type)).await.as_slice()
-    {
-        print_warnings(&[format!(
-            "no job has the type {}; {}",
-            clean(&job_type),
-            ask_for_full_name(types)
-        )]);
-    }
     let first_queue = queues.first().map(|queue| queue.name().to_owned()).unwrap_or_default();
     let output = Arc::new(Output { first_queue, ..Output::default() });
     let (connect, settings) = (connect.clone(), conninfo.settings().to_vec());
@@ -281,6 +271,9 @@ impl Dialogue<'_> {
             {
                 self.operator.save_empty_give_up(queue).await.map_err(|e| e.to_string())?;
             }
+            if preview.hidden_jobs.is_some() {
+                return Err(Some(format!("{why}{live}")));
+            }
             return say(&format!("{place}{why}{live}\n"));
         }
         if !preview.differences.is_empty() {
@@ -288,7 +281,8 @@ impl Dialogue<'_> {
         }
         if args.dry_run {
             say(&self.would_do(&preview, place))?;
-            return self.output.refusals(&preview);
+            self.output.refusals(&preview)?;
+            return preview.hidden_jobs.map_or(Ok(()), |why| Err(Some(why)));
         }
         if !args.yes {
             self.ask(&preview, place).await?;

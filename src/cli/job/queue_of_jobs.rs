@@ -3,7 +3,8 @@
 use std::collections::HashSet;
 
 use crate::cli::{Failure, open_queues};
-use crate::operations::UndoReader;
+use crate::operations::type_names::advice_for_unknown;
+use crate::operations::{OR_HIDDEN, UndoReader};
 use crate::postgres::{Conninfo, Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue};
@@ -47,12 +48,19 @@ pub(super) async fn find_queue_with_jobs(
             ([], Some(trouble)) => return Err(Failure::failed(trouble)),
             ([], None) => {
                 let names = queue_names(queues);
-                return Err(match command {
-                    "pause" | "resume" => Failure::usage(format!(
-                        "{command}: the queues {names} have no jobs of type {shown} now; {CHOOSE}"
-                    )),
-                    _ => Failure::failed(format!("the queues {names} have no job {shown}")),
-                });
+                let mut hidden = "";
+                for queue in queues {
+                    if queue.may_hide_rows(session).await? {
+                        hidden = OR_HIDDEN;
+                    }
+                }
+                if !matches!(command, "pause" | "resume") {
+                    return Err(Failure::failed(format!("the queues {names} have no job {shown}{hidden}")));
+                }
+                let advice = Box::pin(advice_for_unknown(session, queues, id)).await.unwrap_or_default();
+                return Err(Failure::usage(format!(
+                    "{command}: the queues {names} have no jobs of type {shown} now{hidden}; {CHOOSE}{advice}"
+                )));
             }
             ([queue], None) if chosen.as_ref().is_none_or(|c| c.name() == queue.name()) => {
                 chosen = Some(queue.clone());

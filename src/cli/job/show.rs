@@ -172,7 +172,7 @@ async fn describe_absence(reader: &SlowSampler, wanted: &str, lacks: &str) -> Sh
         }
     }
     let name = clean(wanted);
-    let hidden = if is_hidden { ", or row security hides it from this role" } else { "" };
+    let hidden = if is_hidden { crate::operations::OR_HIDDEN } else { "" };
     let why = if lacks.is_empty() {
         format!("no job has the id or the type {name}; it may be done and deleted{hidden}")
     } else {

@@ -182,7 +182,7 @@ pub struct JobResult {
 }
 
 /// The row version of a job that was shown to the user: its ctid (`place`) and the transaction that wrote it. Any
-/// change to the job creates a new version, which the operation leaves alone.
+/// change to the job creates a new version, which the operation leaves alone, unless its `traits` say otherwise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShownJob {
     pub id: String,
@@ -190,6 +190,18 @@ pub struct ShownJob {
     pub version: String,
     /// Decides which statement changes the job. `None`: the action's usual one.
     pub state: Option<JobState>,
+    pub traits: Option<Box<JobTraits>>,
+}
+
+/// By these, a give-up recognizes a waiting job that has only failed again since it was shown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JobTraits {
+    /// As it's stored.
+    pub id: String,
+    /// A hash of what no failure changes.
+    pub identity: String,
+    /// A number that grows with each failure. `None` if the table counts no attempts.
+    pub failures: Option<i64>,
 }
 
 /// A lease that a release would end.
@@ -256,6 +268,9 @@ pub struct Preview {
     /// Jobs that match but aren't part of the operation, such as `2 cancelled jobs left alone`. The outcome repeats it.
     #[serde(skip)]
     pub left_out: Option<String>,
+    /// Why the operation may miss jobs that it can't see. It's then no success, whatever it changes.
+    #[serde(skip)]
+    pub(crate) hidden_jobs: Option<String>,
     /// Each [`LikelyHarm`](super::drain::LikelyHarm) among the warnings. A command refuses, and the dashboard has a person type.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<String>,
@@ -297,6 +312,7 @@ impl Preview {
             may_try_again: false,
             jobs: Vec::new(),
             left_out: None,
+            hidden_jobs: None,
             differences: Vec::new(),
             command: String::new(),
             takes_live_jobs: false,

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use tokio_postgres::Row;
 
-use crate::model::{JobFacts, JobState, ShownJob};
+use crate::model::{JobFacts, JobState, JobTraits, ShownJob};
 use crate::postgres::{Error, Session, column, text_column};
 use crate::queue::observe::{ById, look_up_ids};
 use crate::queue::sql::LibraryBuilder;
@@ -82,6 +82,11 @@ impl Queue {
 }
 
 pub(super) fn read_shown_job(row: &Row, state: Option<JobState>) -> Result<ShownJob, Error> {
-    let id = text_column(row, "id")?.as_deref().map(shown_id).unwrap_or_default();
-    Ok(ShownJob { id, place: column(row, "place")?, version: column(row, "version")?, state })
+    let stored_id = text_column(row, "id")?;
+    let id = stored_id.as_deref().map(shown_id).unwrap_or_default();
+    let mut traits = None;
+    if let (Some(id), Some(identity)) = (stored_id, column(row, "identity")?) {
+        traits = Some(Box::new(JobTraits { id, identity, failures: column(row, "failures")? }));
+    }
+    Ok(ShownJob { id, place: column(row, "place")?, version: column(row, "version")?, state, traits })
 }

@@ -1,10 +1,12 @@
 //! Manual actions on jobs: release, retry, give up and run now. An action applies only if the job hasn't changed since
-//! it was shown. The audit record and the wake-up are part of the same transaction.
+//! it was shown, or if a give-up finds that it has only failed again. The audit record and the wake-up are part of the same
+//! transaction.
 
 use std::collections::{BTreeMap, HashSet};
 
 use tokio_postgres::Row;
 
+use super::failed_again::{Aim, LaterVersions, Targets};
 use super::saved::Saver;
 use crate::model::{JobAction, JobRow, JobState, ShownJob};
 use crate::postgres::{Error, Param, Session, column, count_column, texts_column};
@@ -12,9 +14,7 @@ use crate::queue::Queue;
 use crate::queue::profile::{ActionCase, ActionSql, Stop};
 use crate::queue::row_security::HIDDEN_BY_POLICY;
 use crate::queue::statement::Named;
-use crate::queue::statement::parameters::{
-    HOW, LIVE, OPERATOR, PLACES, QUEUE_NAME, REASON, VERSIONS, WAKE, WANTED_IDS,
-};
+use crate::queue::statement::parameters::{HOW, LIVE, OPERATOR, QUEUE_NAME, REASON, WAKE, WANTED_IDS};
 use crate::text::{clean, quote_literal};
 
 /// Number of jobs that one statement foresees.
@@ -265,8 +265,7 @@ impl Queue {
         for jobs in by_case(action, jobs).flat_map(|run| run.chunks(FORESEEN_AT_ONCE)) {
             let case = case_of(action, jobs);
             let Some(sql) = &self.inner.sql.foresee[case as usize] else { continue };
-            let (places, versions) = places_and_versions(jobs);
-            let row = sql.row(session, &[PLACES.is(&places), VERSIONS.is(&versions)]).await?;
+            let row = sql.row(session, &Targets::of(jobs).values()).await?;
             all.extend(read_found(&row, self.case(case))?);
         }
         Ok(all)
@@ -288,7 +287,7 @@ impl Queue {
     ) -> Result<Changed, Error> {
         let mut all = Changed::default();
         for jobs in by_case(change.action, jobs) {
-            let changed = self.change_batch(session, change, jobs, None).await?.changed;
+            let changed = self.change_batch(session, change, Aim::AsShown, jobs, None).await?.changed;
             all.jobs += changed.jobs;
             all.found += changed.found;
             all.wakeups += changed.wakeups;
@@ -301,32 +300,58 @@ impl Queue {
         &self,
         session: &Session,
         change: Change<'_>,
+        aim: Aim,
         jobs: &[ShownJob],
         saver: Option<Saver<'_>>,
     ) -> Result<FoundJobs, Error> {
         let case = case_of(change.action, jobs);
-        let Some(sql) = &self.inner.sql.change[case as usize] else { return Ok(Default::default()) };
-        let (places, versions) = places_and_versions(jobs);
+        let sql = match aim {
+            Aim::AsShown => &self.inner.sql.change[case as usize],
+            Aim::FailedAgain => &self.builder().change(case, aim, "", ""),
+        };
+        let Some(sql) = sql else { return Ok(Default::default()) };
+        let targets = Targets::of(jobs);
         let how = match (change.many, change.action) {
             (true, JobAction::Release) if !change.live => "all expired",
             (true, action) if action != JobAction::Release => "many",
             _ => "one",
         };
         let mut values = self.values_of(&change, &how);
-        values.extend([PLACES.is(&places), VERSIONS.is(&versions)]);
+        values.extend(targets.values());
         let row = match saver {
-            Some(saver) => self.give_up_saving(session, case, &values, saver).await?,
+            Some(saver) => self.give_up_saving(session, case, aim, &values, saver).await?,
             None => sql.row(session, &values).await?,
         };
-        let changed = read_counts(&row)?;
-        let mut found = read_found(&row, self.case(case))?;
+        if aim == Aim::AsShown {
+            return self.read_fates(session, case, &row, jobs).await;
+        }
+        let later = LaterVersions::read(&row, jobs.first().and_then(|job| job.state))?;
+        let mut found = self.read_fates(session, case, &row, &later.jobs).await?;
+        for job in &mut found.jobs {
+            if let Some(shown) = later.as_shown(&job.version) {
+                job.version.clone_from(shown);
+            }
+        }
+        Ok(found)
+    }
+
+    /// What has become of the jobs that a change has tried. `row` is its answer.
+    async fn read_fates(
+        &self,
+        session: &Session,
+        case: ActionCase,
+        row: &Row,
+        jobs: &[ShownJob],
+    ) -> Result<FoundJobs, Error> {
+        let changed = read_counts(row)?;
+        let mut found = read_found(row, self.case(case))?;
         let mut tried: Vec<&mut Found> =
             found.iter_mut().filter(|job| matches!(job.fate, Fate::Changed { .. })).collect();
         if changed.jobs == 0 {
             tried.iter_mut().for_each(|job| job.fate = Fate::Declined);
         } else if changed.jobs < tried.len() as u64 {
             // The statement only counts its changes. They are committed, so an error here must not look like a failure.
-            let left = self.foresee(session, change.action, jobs).await.unwrap_or_default();
+            let left = self.foresee(session, case.action(), jobs).await.unwrap_or_default();
             let left: HashSet<String> = left.into_iter().map(|left| left.version).collect();
             for job in tried.into_iter().filter(|job| left.contains(&job.version)) {
                 job.fate = Fate::Declined;
@@ -334,7 +359,7 @@ impl Queue {
         }
         let mut found = FoundJobs { changed, jobs: found };
         if found.jobs.len() < jobs.len() && self.limits_updates(session).await {
-            for left in self.foresee(session, change.action, jobs).await.unwrap_or_default() {
+            for left in self.foresee(session, case.action(), jobs).await.unwrap_or_default() {
                 found.add_if_hidden(&left.version);
             }
         }
@@ -362,10 +387,6 @@ pub(super) fn read_counts(row: &Row) -> Result<Changed, Error> {
     })
 }
 
-fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {
+pub(super) fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {
     ActionCase::of(action, jobs.first().and_then(|job| job.state))
-}
-
-fn places_and_versions(jobs: &[ShownJob]) -> (Vec<&str>, Vec<&str>) {
-    jobs.iter().map(|job| (job.place.as_str(), job.version.as_str())).unzip()
 }

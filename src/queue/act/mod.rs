@@ -2,6 +2,7 @@
 
 mod by_id;
 mod changes;
+mod failed_again;
 mod given_up_rows;
 mod job_actions;
 mod matching;
@@ -10,6 +11,7 @@ mod saved;
 mod sql;
 mod undo;
 
+pub(crate) use failed_again::Aim;
 pub use job_actions::{Audit, Change};
 pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
 pub(crate) use matching::{Matched, Spared};

@@ -10,7 +10,7 @@
 //! two aren't, because a later give-up without a time leaves the same values.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::model::ShownJob;
 use crate::postgres::Error;
@@ -38,6 +38,11 @@ pub(crate) struct SavedJob {
     /// `None` in format 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) left: Option<RowMark>,
+}
+
+/// What leads to the rows of these jobs. Their saved values may be large, and stay behind.
+pub(super) fn addresses(jobs: &[SavedJob]) -> Value {
+    jobs.iter().map(|job| json!({ "id": job.id, "key": job.key, "left": job.left })).collect()
 }
 
 /// Tells a row from all others, and from its own later versions.
@@ -78,6 +83,12 @@ impl SavedBatch {
 pub(crate) struct Restorable<'a> {
     pub(super) saved: &'a SavedJob,
     pub row: ShownJob,
+}
+
+impl Restorable<'_> {
+    pub(crate) fn saved_bytes(&self) -> usize {
+        self.saved.was.to_string().len()
+    }
 }
 
 /// The columns by which a give-up marks its rows. Its file names them, because the profile may change.

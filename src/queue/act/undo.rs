@@ -1,21 +1,26 @@
 //! Saves what a give-up changes, and puts it back.
 
+use std::collections::HashMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
-use super::given_up_rows::{Rows, mark_rows};
-use super::job_actions::{Change, Fate, Found, FoundJobs, read_counts};
-use super::saved::{Candidate, Restorable, SavedBatch, SavedColumn, Saver, UndoColumns, UndoPlan};
+use super::failed_again::{Aim, Targets};
+use super::given_up_rows::{Rows, parse_candidates, read_candidates};
+use super::job_actions::{Change, Fate, Found, FoundJobs, by_case, case_of, read_counts};
+use super::saved::{
+    Candidate, Restorable, SavedBatch, SavedColumn, SavedJob, Saver, UndoColumns, UndoPlan, addresses,
+};
 use super::sql::Lookup;
 use crate::model::{JobAction, ShownJob};
-use crate::postgres::{Error, Fields, Param, Planned, Session, column};
+use crate::postgres::{Begun, Error, Fields, Param, Session, column, count_column};
 use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
 use crate::queue::sql::IdForm;
 use crate::queue::statement::parameters::{SAVED_JOBS, VERSIONS};
-use crate::queue::statement::{Named, required};
+use crate::queue::statement::{Named, Statement, required};
 use crate::text::clean;
 
 /// $1 the table.
@@ -33,6 +38,9 @@ select case when $1::text::xid8 < pg_snapshot_xmax(pg_current_snapshot()) then p
 
 /// An id that's made of several columns may have no index, and then each job costs a pass over the table.
 const SCANNED_AT_ONCE: usize = 100;
+
+/// Number of jobs whose saved values one statement measures.
+const MEASURED_AT_ONCE: usize = 5_000;
 
 /// One table, whatever address leads to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,7 +140,7 @@ impl Queue {
             return Ok(());
         }
         let plan = self.plan_undo(session, None).await?;
-        let give_up = self.builder().give_up_saving(ActionCase::GiveUp, &plan);
+        let give_up = self.builder().give_up_saving(ActionCase::GiveUp, Aim::AsShown, &plan);
         for statement in give_up.into_iter().chain([self.builder().restore(&plan.written)]) {
             session.ensure_parses(statement.text(), &statement.type_names()).await?;
         }
@@ -159,30 +167,65 @@ impl Queue {
         columns
     }
 
+    /// How many bytes a give-up would save for each job, by its version. Small jobs are left out.
+    pub(crate) async fn saved_bytes(
+        &self,
+        session: &Session,
+        aim: Aim,
+        plan: &UndoPlan,
+        jobs: &[ShownJob],
+    ) -> Result<HashMap<String, usize>, Error> {
+        let mut bytes = HashMap::new();
+        for jobs in by_case(JobAction::GiveUp, jobs).flat_map(|run| run.chunks(MEASURED_AT_ONCE)) {
+            let Some(sql) = self.builder().saved_bytes(case_of(JobAction::GiveUp, jobs), aim, plan) else {
+                continue;
+            };
+            for row in sql.rows_patiently(session, &Targets::of(jobs).values()).await? {
+                bytes.insert(column(&row, "version")?, count_column(&row, "bytes")? as usize);
+            }
+        }
+        Ok(bytes)
+    }
+
     /// Gives up a batch, looks at the rows as all triggers have left them, saves that, and only then commits.
     pub(super) async fn give_up_saving(
         &self,
         session: &Session,
         case: ActionCase,
+        aim: Aim,
         values: &[Named<Param<'_>>],
         saver: Saver<'_>,
     ) -> Result<Row, Error> {
-        let give_up = self.builder().give_up_saving(case, saver.plan);
+        let give_up = self.builder().give_up_saving(case, aim, saver.plan);
         let give_up = required(&give_up)?;
         let params = give_up.bind(values)?;
-        let lookups =
-            [Lookup::Place, Lookup::Key].map(|lookup| self.builder().candidates(saver.plan, lookup));
-        let mut planned = Vec::new();
-        for statement in &lookups {
-            planned.push(Planned { sql: statement.text(), types: statement.type_names() });
-        }
-        let (transaction, mut rows) = session.begin_with(give_up.text(), &params, &planned).await?;
-        let row = rows.pop().ok_or_else(|| Error::Value("the give-up returned no row".to_owned()))?;
+        // A job that was moved has no known place.
+        let lookups: &[Lookup] =
+            if self.case(case).set.is_some() { &[Lookup::Place, Lookup::Key] } else { &[Lookup::Key] };
+        let reads = Vec::from_iter(
+            lookups.iter().map(|lookup| self.builder().candidates_in_transaction(saver.plan, *lookup)),
+        );
+        let reads = Vec::from_iter(reads.iter().map(Statement::text));
+        let Begun { transaction, mut changed, mut first_read } =
+            session.begin_with(give_up.text(), &params, &reads).await?;
+        let row = changed.pop().ok_or_else(|| Error::Value("the give-up returned no row".to_owned()))?;
         let Json::<SavedBatch>(mut batch) = column(&row, "saved")?;
         let is_only_a_date = |column: &SavedColumn| column.type_name == "date";
         batch.has_time = self.writes_time(case) && !saver.plan.written.iter().any(is_only_a_date);
-        let marked = mark_rows(&transaction, &lookups, &mut batch).await;
-        let kept_open = marked.map_err(|e| transaction.after_change(e))?;
+        let is_committed = first_read.is_none();
+        let mut found = Rows::of(&batch);
+        for (lookup, read) in lookups.iter().zip(reads) {
+            if found.is_complete() {
+                break;
+            }
+            let rows = match first_read.take() {
+                Some(rows) => parse_candidates(&rows),
+                None if is_committed => self.candidates(session, saver.plan, *lookup, &batch.jobs).await,
+                None => transaction.read(read).await.and_then(|rows| parse_candidates(&rows)),
+            };
+            found.add(rows.map_err(|e| transaction.after_change(e))?, 0, |row| row.is_given_up);
+        }
+        let kept_open = found.mark(&mut batch);
         if !batch.jobs.is_empty() {
             (saver.save)(&batch).map_err(|e| transaction.after_change(e))?;
         }
@@ -190,6 +233,17 @@ impl Queue {
         *saver.jobs += batch.jobs.len() as u64;
         *saver.kept_open += kept_open;
         Ok(row)
+    }
+
+    async fn candidates(
+        &self,
+        session: &Session,
+        plan: &UndoPlan,
+        lookup: Lookup,
+        jobs: &[SavedJob],
+    ) -> Result<Vec<Candidate>, Error> {
+        let candidates = self.builder().candidates(plan, lookup);
+        read_candidates(&candidates.rows_patiently(session, &[SAVED_JOBS.is(&addresses(jobs))]).await?)
     }
 
     /// The jobs that are still as the give-up left them.
@@ -201,14 +255,13 @@ impl Queue {
     ) -> Result<Vec<Restorable<'a>>, Error> {
         let mut found = Rows::of(batch);
         for lookup in [Lookup::Place, Lookup::Key] {
-            let candidates = self.builder().candidates(plan, lookup);
             let may_scan =
                 lookup == Lookup::Key && plan.key.is_empty() && self.profile().is_of_application();
             let at_once = if may_scan { SCANNED_AT_ONCE } else { usize::MAX };
             for (at, jobs) in batch.jobs.chunks(at_once).enumerate() {
                 if !found.is_complete() {
-                    let rows = candidates.rows_patiently(session, &[SAVED_JOBS.is(&Json(jobs))]).await?;
-                    found.add(&rows, at * at_once, |row| batch.is_as_left(row))?;
+                    let rows = self.candidates(session, plan, lookup, jobs).await?;
+                    found.add(rows, at * at_once, |row| batch.is_as_left(row));
                 }
             }
         }
@@ -217,7 +270,13 @@ impl Queue {
             if let Some(Candidate { mark, version, .. }) = row {
                 jobs.push(Restorable {
                     saved,
-                    row: ShownJob { id: clean(&saved.id), place: mark.place, version, state: None },
+                    row: ShownJob {
+                        id: clean(&saved.id),
+                        place: mark.place,
+                        version,
+                        state: None,
+                        traits: None,
+                    },
                 });
             }
         }

@@ -280,6 +280,13 @@ impl Table {
                 .map(|c| c.name.clone())
                 .collect(),
             not_null: self.shape.columns.iter().filter(|c| c.not_null).map(|c| c.name.clone()).collect(),
+            timeless: self
+                .shape
+                .columns
+                .iter()
+                .filter(|c| !c.base_type.starts_with("timestamp"))
+                .map(|c| c.name.clone())
+                .collect(),
             is_sql_ascii: self.is_sql_ascii,
             is_partitioned: self.kind == "p",
             audit: extras.audit,

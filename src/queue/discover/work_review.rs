@@ -120,7 +120,6 @@ impl Queue {
         let comparison =
             Box::pin(Comparison::read(session, table.sql(), &table.sql().worker_transitions())).await?;
         let general = std::mem::take(&mut review.warnings);
-        review.warnings.extend(self.policy_warning(session).await);
         if prunes || table.layout.deletes_done() {
             for key in &table.shape.cascades {
                 review.warnings.push(clean(&format!(

@@ -35,6 +35,8 @@ pub(super) struct Types {
     pub bytes: Vec<String>,
     /// Names of the columns that are never null.
     pub not_null: Vec<String>,
+    /// Names of the columns that aren't timestamps.
+    pub timeless: Vec<String>,
     /// Whether the table has partitions or children, so that a ctid is unique only within one of them.
     pub is_partitioned: bool,
     /// Whether this is a SQL_ASCII database, where texts may not be valid UTF-8.

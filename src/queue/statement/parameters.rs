@@ -192,6 +192,9 @@ parameters! {
     /// The ctids of the jobs.
     PLACES: "text[]", TEXT_ARRAY, "array['(0,1)']";
     VERSIONS: "text[]", TEXT_ARRAY, "array['1 1']";
+    /// The traits of the jobs with these versions.
+    IDENTITIES: "text[]", TEXT_ARRAY, "array['x']";
+    FAILURES: "int8[]", INT8_ARRAY, "'{0}'";
     /// Whether to send a wake-up.
     WAKE: "bool", BOOL, "false";
     /// The audit's word for how the jobs were chosen.

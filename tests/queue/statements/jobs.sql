@@ -975,7 +975,7 @@ union all select f.place::text, false, true from held f where f.place::text not 
 
 -- find_to_change
 select * from (
-(select two.*, count(*) over () > 1 as is_shared from (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version from "pgwake"."jobs" t where (t."id" = $1::text::bigint) limit 2) two limit 1)
+(select two.*, count(*) over () > 1 as is_shared from (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"pgwake"."jobs"')), (t."job_type")::text, (t."id")::text, (t."created_at"), case when pg_column_size(t."payload") > 8192 then pg_column_size(t."payload")::text else t."payload"::text end)::text) as identity, (coalesce((t."attempts"::int8)::int8, 0) + ((t."last_error") is not null)::int) as failures from "pgwake"."jobs" t where (t."id" = $1::text::bigint) limit 2) two limit 1)
 ) one limit 1;
 
 -- first_jobs
@@ -1447,7 +1447,7 @@ on conflict (relation) do update set relation = excluded.relation
 returning 1;
 
 -- match_give_up
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1470,7 +1470,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"pgwake"."jobs"')), (t."job_type")::text, (t."id")::text, (t."created_at"), case when pg_column_size(t."payload") > 8192 then pg_column_size(t."payload")::text else t."payload"::text end)::text) as identity, (coalesce((t."attempts"::int8)::int8, 0) + ((t."last_error") is not null)::int) as failures, (t."last_error")::text as error, 'ready'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
        and (coalesce($4::text, 'ready') = 'ready')
@@ -1485,7 +1485,7 @@ from (
        and ($13::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $13::timestamptz)
        and ($14::text is null or (t."id")::text = $14::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($14::text)) > 0) order by (t."run_at") limit $1::int8)
 union all
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"pgwake"."jobs"')), (t."job_type")::text, (t."id")::text, (t."created_at"), case when pg_column_size(t."payload") > 8192 then pg_column_size(t."payload")::text else t."payload"::text end)::text) as identity, (coalesce((t."attempts"::int8)::int8, 0) + ((t."last_error") is not null)::int) as failures, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
        and (coalesce($4::text, 'scheduled') = 'scheduled')
@@ -1504,7 +1504,7 @@ union all
 where fits or n >= $1::int8;
 
 -- match_give_up_running
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1527,7 +1527,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, null::text as identity, null::int8 as failures, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'running')
        and (coalesce($4::text, 'running') = 'running')
@@ -1546,7 +1546,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_given_up
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1569,7 +1569,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, null::text as identity, null::int8 as failures, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by '))
        and (coalesce($4::text, 'failed') = 'failed')
@@ -1588,7 +1588,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_release
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1611,7 +1611,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, null::text as identity, null::int8 as failures, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'running') and ($4::bool or (t."locked_until") <= now())
        and (coalesce($5::text, 'running') = 'running')
@@ -1630,7 +1630,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_retry
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1653,7 +1653,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, null::text as identity, null::int8 as failures, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by ')) is not true
        and (coalesce($4::text, 'failed') = 'failed')
@@ -1672,7 +1672,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_run_now
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1695,7 +1695,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
+    (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, null::text as identity, null::int8 as failures, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
        and (coalesce($4::text, 'scheduled') = 'scheduled')

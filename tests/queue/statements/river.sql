@@ -489,7 +489,7 @@ order by t.place;
 
 -- find_to_change
 select * from (
-(select two.*, count(*) over () > 1 as is_shared from (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version from "public"."river_job" t where (t.id = $1::text::bigint) limit 2) two limit 1)
+(select two.*, count(*) over () > 1 as is_shared from (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"public"."river_job"')), (t.kind)::text, (t.id)::text, (t.created_at))::text) as identity, (coalesce((t.attempt)::int8, 0) + ((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null)::int) as failures from "public"."river_job" t where (t.id = $1::text::bigint) limit 2) two limit 1)
 ) one limit 1;
 
 -- first_jobs
@@ -1118,7 +1118,7 @@ order by h.n desc nulls last, h.pid
 limit $1::int8;
 
 -- match_give_up
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1141,7 +1141,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"public"."river_job"')), (t.kind)::text, (t.id)::text, (t.created_at))::text) as identity, (coalesce((t.attempt)::int8, 0) + ((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null)::int) as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
        and (coalesce($4::text, 'ready') = 'ready')
@@ -1156,7 +1156,7 @@ from (
        and ($13::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $13::timestamptz)
        and ($14::text is null or (t.id)::text = $14::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($14::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"public"."river_job"')), (t.kind)::text, (t.id)::text, (t.created_at))::text) as identity, (coalesce((t.attempt)::int8, 0) + ((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null)::int) as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
        and (coalesce($4::text, 'scheduled') = 'scheduled')
@@ -1171,7 +1171,7 @@ union all
        and ($13::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $13::timestamptz)
        and ($14::text is null or (t.id)::text = $14::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($14::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"public"."river_job"')), (t.kind)::text, (t.id)::text, (t.created_at))::text) as identity, (coalesce((t.attempt)::int8, 0) + ((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null)::int) as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
        and (coalesce($4::text, 'scheduled') = 'scheduled')
@@ -1186,7 +1186,7 @@ union all
        and ($13::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $13::timestamptz)
        and ($14::text is null or (t.id)::text = $14::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($14::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"public"."river_job"')), (t.kind)::text, (t.id)::text, (t.created_at))::text) as identity, (coalesce((t.attempt)::int8, 0) + ((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null)::int) as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and (coalesce($4::text, 'scheduled') = 'scheduled')
@@ -1205,7 +1205,7 @@ union all
 where fits or n >= $1::int8;
 
 -- match_give_up_blocked
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1228,7 +1228,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, md5(row(date_part('epoch', pg_postmaster_start_time()), pg_relation_filenode(to_regclass('"public"."river_job"')), (t.kind)::text, (t.id)::text, (t.created_at))::text) as identity, (coalesce((t.attempt)::int8, 0) + ((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text)) is not null)::int) as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'pending')
        and (coalesce($4::text, 'blocked') = 'blocked')
@@ -1247,7 +1247,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_give_up_running
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1270,7 +1270,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running')
        and (coalesce($4::text, 'running') = 'running')
@@ -1289,7 +1289,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_release
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1312,7 +1312,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running') and ($4::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
        and (coalesce($5::text, 'running') = 'running')
@@ -1331,7 +1331,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_retry
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1354,7 +1354,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'discarded')
        and (coalesce($4::text, 'failed') = 'failed')
@@ -1373,7 +1373,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_retry_cancelled
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1396,7 +1396,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'cancelled')
        and (coalesce($4::text, 'cancelled') = 'cancelled')
@@ -1415,7 +1415,7 @@ from (
 where fits or n >= $1::int8;
 
 -- match_run_now
-select id, place, version, fits, n >= $1::int8 as is_last, state,
+select id, place, version, identity, failures, fits, n >= $1::int8 as is_last, state,
        case when fits and $2::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
@@ -1438,7 +1438,7 @@ from (
   select b.*, row_number() over () as n, coalesce(
     $3::text is null or strpos(lower(b.error), lower($3::text)) > 0, false) as fits
   from (select * from (
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
        and (coalesce($4::text, 'scheduled') = 'scheduled')
@@ -1453,7 +1453,7 @@ from (
        and ($13::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $13::timestamptz)
        and ($14::text is null or (t.id)::text = $14::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($14::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
        and (coalesce($4::text, 'scheduled') = 'scheduled')
@@ -1468,7 +1468,7 @@ union all
        and ($13::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $13::timestamptz)
        and ($14::text is null or (t.id)::text = $14::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($14::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
-    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
+    (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, null::text as identity, null::int8 as failures, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and (coalesce($4::text, 'scheduled') = 'scheduled')

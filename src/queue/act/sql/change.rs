@@ -1,7 +1,9 @@
 //! The statement that carries out an action, and the one that foresees what it would do.
 
+use super::failed_again::LATER_VERSIONS;
 use crate::model::JobAction;
 use crate::model::JobState;
+use crate::queue::act::failed_again::Aim;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder};
 use crate::queue::statement::parameters::{
@@ -35,7 +37,7 @@ fn fates(action: &ActionSql) -> String {
 }
 
 /// The CTE `pgwake_found`, from a SELECT for each table. A union can't lock rows, so each gets a CTE of its own.
-fn found(selects: &[String]) -> String {
+fn found_in(selects: &[String]) -> String {
     if let [only] = selects {
         return format!("pgwake_found as materialized (\n  {only}\n)");
     }
@@ -49,7 +51,13 @@ fn found(selects: &[String]) -> String {
 
 impl LibraryBuilder<'_> {
     /// A plain update also returns `returning`, and the columns in `more` follow the usual ones.
-    pub(super) fn change(&self, case: ActionCase, returning: &str, more: &str) -> Option<Statement> {
+    pub(in crate::queue::act) fn change(
+        &self,
+        case: ActionCase,
+        aim: Aim,
+        returning: &str,
+        more: &str,
+    ) -> Option<Statement> {
         let (action, sql) = (case.action(), self.l.case(case));
         let mut further = self.also_in(case);
         if action == JobAction::Release {
@@ -58,18 +66,15 @@ impl LibraryBuilder<'_> {
         let locked = sql.locks.as_ref().map_or_else(|| "t".to_owned(), |other| format!("t, {other}"));
         further += &format!("\n  for update of {locked} skip locked");
         let columns = format!("{},\n         {}", self.target_columns(), self.matched_rules(sql));
-        let shown = self.shown_rows(case, &columns, &further);
-        if shown.is_empty() {
-            return None;
-        }
+        let later = if aim == Aim::FailedAgain { LATER_VERSIONS } else { "" };
         let change = fill!(
             "change/change.sql",
-            found = found(&shown),
+            found = self.found(case, aim, &columns, &further)?,
             freed = self.apply(sql, returning),
             noted = self.note(case, sql),
             woke = self.wake_ups(action),
             fates = fates(sql),
-            more,
+            more = format!("{later}{more}"),
             path = self.library_path()
         );
         Some(Statement::numbered(&OF_ACTIONS, &change))
@@ -77,18 +82,12 @@ impl LibraryBuilder<'_> {
 
     pub(super) fn foresee(&self, case: ActionCase) -> Option<Statement> {
         let sql = self.l.case(case);
-        let shown = self.shown_rows(case, &self.matched_rules(sql), &self.also_in(case));
-        if shown.is_empty() {
-            return None;
-        }
-        Some(Statement::numbered(
-            &[PLACES, VERSIONS],
-            &format!("with {found}\nselect {fates}", found = found(&shown), fates = fates(sql)),
-        ))
+        let found = self.found(case, Aim::AsShown, &self.matched_rules(sql), &self.also_in(case))?;
+        Some(Statement::numbered(&[PLACES, VERSIONS], &format!("with {found}\nselect {}", fates(sql))))
     }
 
-    /// A SELECT of the jobs with these `VERSIONS`, for each table that holds such jobs. Empty if the case isn't offered.
-    fn shown_rows(&self, case: ActionCase, columns: &str, further: &str) -> Vec<String> {
+    /// The CTEs up to `pgwake_found`, which has the jobs with these `VERSIONS`. `None` if the case isn't offered.
+    pub(super) fn found(&self, case: ActionCase, aim: Aim, columns: &str, further: &str) -> Option<String> {
         let mut tables: Vec<RowSource> = Vec::new();
         for source in self.l.case_sources(case).filter(|_| self.l.case(case).is_offered()) {
             let condition = format!("({})", source.condition);
@@ -97,18 +96,30 @@ impl LibraryBuilder<'_> {
                 None => tables.push(RowSource { condition, ..source.clone() }),
             }
         }
+        if tables.is_empty() {
+            return None;
+        }
+        let (mut first, mut places, mut versions) =
+            (String::new(), format!("{PLACES}::tid[]"), VERSIONS.to_string());
+        if aim == Aim::FailedAgain {
+            first = format!("{}, ", self.failed_again(&tables)?);
+            places = "array(select pgwake_place from pgwake_again)".to_owned();
+            versions = "array(select pgwake_version from pgwake_again)".to_owned();
+        }
         let mut selects = Vec::new();
         for table in &tables {
             selects.push(fill!(
                 "change/shown_rows.sql",
                 columns,
                 from = self.from(table),
+                places,
                 version = self.version(),
+                versions,
                 is_in_state = self.is(table),
                 further
             ));
         }
-        selects
+        Some(first + &found_in(&selects))
     }
 
     /// The columns for [`fates`].

@@ -1,17 +1,18 @@
 //! The statements that find the jobs for an action: by their ids, or by a filter.
 
-use crate::model::JobState;
+use super::failed_again::NO_TRAITS;
+use crate::model::{JobAction, JobState};
 use crate::queue::observe::{Additions, Test};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::ActionCase;
-use crate::queue::sql::{ID, LibraryBuilder, NAME};
+use crate::queue::sql::{ID, LibraryBuilder, NAME, Origin};
 use crate::queue::statement::parameters::LIVE;
 use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 impl LibraryBuilder<'_> {
     pub(in crate::queue::act) fn find_to_change(&self, id: &str) -> String {
-        let (shown, table) = (self.shown_job(), self.p.relation());
+        let (shown, table) = (self.shown_job(false), self.p.relation());
         let mut in_other_tables = String::new();
         for source in JobState::ALL.iter().flat_map(|state| self.l.sources(*state)) {
             if !self.description.sources.has_job_table(source) {
@@ -21,7 +22,13 @@ impl LibraryBuilder<'_> {
                 );
             }
         }
-        fill!("find/by_id.sql", in_other_tables, shown, table, has_id = self.by_id(id))
+        fill!(
+            "find/by_id.sql",
+            in_other_tables,
+            shown = self.shown_job(true),
+            table,
+            has_id = self.by_id(id)
+        )
     }
 
     /// Has a row if the job has failed because a person gave it up.
@@ -93,6 +100,7 @@ impl LibraryBuilder<'_> {
         missing: &MissingFigures,
         additions: &Additions,
     ) -> Option<Statement> {
+        let may_fail_again = case.action() == JobAction::GiveUp && case != ActionCase::GiveUpRunning;
         let mut selects = Vec::new();
         for state in case.states() {
             let word = quote_literal(state.word());
@@ -104,7 +112,9 @@ impl LibraryBuilder<'_> {
                 };
                 selects.push(fill!(
                     "find/matching_rows.sql",
-                    shown = self.shown_job(),
+                    shown = self.shown_job(
+                        may_fail_again && self.description.sources.origin(source) == Origin::JobTable
+                    ),
                     error = self.error(),
                     state = word,
                     kind = self.types.excerpt(&self.kind(), NAME),
@@ -125,8 +135,9 @@ impl LibraryBuilder<'_> {
     }
 
     /// The columns of a job for [`crate::model::ShownJob`].
-    fn shown_job(&self) -> String {
+    fn shown_job(&self, has_traits: bool) -> String {
         let id = self.types.excerpt(&self.id(), ID);
-        format!("{id} as id, t.ctid::text as place, {} as version", self.version())
+        let traits = if has_traits { self.traits() } else { NO_TRAITS.to_owned() };
+        format!("{id} as id, t.ctid::text as place, {} as version, {traits}", self.version())
     }
 }

@@ -1,12 +1,14 @@
 //! Builds the statements for changes that a person asks for: release, retry, give up and its undo, and run now.
 //!
 //! Jobs are identified by ctid and row version. Every update creates a new version, so a job that has changed since it
-//! was shown is never touched.
+//! was shown is left alone. `failed_again` has the one exception.
 
 mod change;
+mod failed_again;
 mod find;
 mod undo;
 
+use super::failed_again::Aim;
 use crate::queue::observe::Additions;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::ActionCase;
@@ -28,7 +30,7 @@ impl LibraryBuilder<'_> {
         missing: &MissingFigures,
     ) -> Statements {
         Statements {
-            change: ActionCase::ALL.map(|case| self.change(case, "", "")),
+            change: ActionCase::ALL.map(|case| self.change(case, Aim::AsShown, "", "")),
             foresee: ActionCase::ALL.map(|case| self.foresee(case)),
             matching: ActionCase::ALL.map(|case| self.matching(case, missing, &Additions::default())),
             match_given_up: self.match_given_up(missing, &Additions::default()),

@@ -3,6 +3,7 @@
 use super::VERSION;
 use super::change::OF_ACTIONS;
 use crate::model::{JobAction, JobState};
+use crate::queue::act::failed_again::Aim;
 use crate::queue::act::saved::{SavedColumn, UndoPlan};
 use crate::queue::profile::{ActionCase, ActionSql, RowSource, UndoSql};
 use crate::queue::sql::{IdForm, LibraryBuilder};
@@ -12,6 +13,12 @@ use crate::text::{quote_ident, quote_literal};
 
 /// Several rows may have one id, unless it's a real key.
 const MOST_CANDIDATES: u32 = 100_000;
+
+/// A thousand jobs that save no more than this many bytes each are a small batch.
+const SMALL_JOB: u32 = 256;
+
+/// In this setting, a give-up leaves the addresses of its jobs for the later statements of its transaction.
+const HANDED_OVER: &str = "'pgwake.given_up'";
 
 /// A way from a saved job to its row.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,25 +71,48 @@ impl LibraryBuilder<'_> {
         }
     }
 
+    /// What the way back needs of the row `t`, as JSON.
+    fn saved_values(&self, plan: &UndoPlan) -> String {
+        if let Some(undo) = self.moving_undo() {
+            return undo.save.clone();
+        }
+        let pair =
+            |column: &SavedColumn| format!("{}, {}", quote_literal(&column.name), self.saved_value(column));
+        format!("json_build_object({})", Vec::from_iter(plan.written.iter().map(pair)).join(", "))
+    }
+
+    pub(in crate::queue::act) fn saved_bytes(
+        &self,
+        case: ActionCase,
+        aim: Aim,
+        plan: &UndoPlan,
+    ) -> Option<Statement> {
+        let columns = format!("{}, {} as pgwake_version", self.target_columns(), self.version());
+        let (shown_version, join) = match aim {
+            Aim::AsShown => ("pgwake_version", ""),
+            Aim::FailedAgain => ("pgwake_shown_version", " join pgwake_again using (pgwake_version)"),
+        };
+        Some(Statement::new(&fill!(
+            "undo/saved_bytes.sql",
+            found = self.found(case, aim, &columns, "")?,
+            shown_version,
+            was = self.saved_values(plan),
+            join,
+            small = SMALL_JOB
+        )))
+    }
+
     /// The give-up of [`LibraryBuilder::change`], which also returns what its undo needs.
     pub(in crate::queue::act) fn give_up_saving(
         &self,
         case: ActionCase,
+        aim: Aim,
         plan: &UndoPlan,
     ) -> Option<Statement> {
-        let was = match self.moving_undo() {
-            Some(undo) => undo.save.clone(),
-            None => {
-                let pair = |column: &SavedColumn| {
-                    format!("{}, {}", quote_literal(&column.name), self.saved_value(column))
-                };
-                format!("json_build_object({})", Vec::from_iter(plan.written.iter().map(pair)).join(", "))
-            }
-        };
         let id = self.l.case(case).id_after.as_deref().unwrap_or("t.pgwake_id");
         let id = self.to_saved(&format!("({id})::text"));
-        // The fields of a `SavedJob`. If the library moves the job, only its id leads to its new row.
-        let mut job = format!("'id', {id}, 'is_due', t.pgwake_due > now() is not true, 'was', {was}");
+        // If the library moves the job, only its id leads to its new row.
+        let mut address = format!("'id', {id}");
         let mut rows = "target t";
         let mut returning = String::new();
         if self.l.case(case).set.is_some() {
@@ -93,16 +123,18 @@ impl LibraryBuilder<'_> {
                  json_build_object('table', t.tableoid::int8, 'place', t.ctid::text) as new_place",
                 key.join(", ")
             );
-            job += ", 'key', f.new_key, 'left', f.new_place";
+            address += ", 'key', f.new_key, 'left', f.new_place";
             rows = "target t join freed f on f.old_place = t.pgwake_at and f.old_part = t.pgwake_part";
         }
-        // A `SavedBatch`.
-        let batch = format!(
-            "json_build_object('transaction', pg_current_xact_id()::text::int8, 'were_running', {},\n  \
-             'jobs', array(select json_build_object({job}) from {rows})) as saved",
-            case == ActionCase::GiveUpRunning
+        let saved = fill!(
+            "undo/saved.sql",
+            were_running = case == ActionCase::GiveUpRunning,
+            address,
+            was = self.saved_values(plan),
+            rows,
+            setting = HANDED_OVER
         );
-        self.change(case, &returning, &format!(",\n       {batch}"))
+        self.change(case, aim, &returning, &format!(",\n       {saved}"))
     }
 
     fn saved_value(&self, column: &SavedColumn) -> String {
@@ -160,10 +192,24 @@ impl LibraryBuilder<'_> {
     }
 
     pub(in crate::queue::act) fn candidates(&self, plan: &UndoPlan, lookup: Lookup) -> Statement {
+        self.candidates_of(&SAVED_JOBS.to_string(), plan, lookup)
+    }
+
+    /// For the jobs that this transaction has given up. It has no parameters.
+    pub(in crate::queue::act) fn candidates_in_transaction(
+        &self,
+        plan: &UndoPlan,
+        lookup: Lookup,
+    ) -> Statement {
+        self.candidates_of(&format!("current_setting({HANDED_OVER})::jsonb"), plan, lookup)
+    }
+
+    fn candidates_of(&self, jobs: &str, plan: &UndoPlan, lookup: Lookup) -> Statement {
         // Without the fence, the planner may read a table whose key has no index once, instead of once for each job.
         let fence = if lookup == Lookup::Key && !plan.key.is_empty() { "" } else { " offset 0" };
         Statement::new(&fill!(
             "undo/candidates.sql",
+            jobs,
             written_row = self.written_row(),
             values_hash = self.values_hash(plan),
             is_given_up = self.is_still_given_up().unwrap_or_else(|| "true".to_owned()),

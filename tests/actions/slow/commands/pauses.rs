@@ -72,3 +72,39 @@ async fn pause_asks_once_per_queue_and_ctrl_c_cancels_the_rest() {
     let paused: String = db.connect().await.query_one(paused, &[]).await.unwrap().get(0);
     assert_eq!(paused, "jobs");
 }
+
+#[tokio::test]
+async fn a_pause_of_a_type_that_no_job_has_says_so_and_names_the_nearest() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    sql(
+        &client,
+        "insert into pgwake.jobs (job_type, status, finished_at) values ('invoice', 'ready', null), ('report', 'done', now())",
+    )
+    .await;
+    let job = |command: &str| {
+        let args = Vec::from_iter(["job"].into_iter().chain(command.split(' ')).chain([
+            "--yes",
+            "-d",
+            db.conninfo(),
+        ]));
+        run(&args, &[], "")
+    };
+    let ran = job("pause invioce");
+    assert!(ran.code == 2 && ran.err.contains("did you mean invoice?"), "{ran:?}");
+    let ran = job("pause invioce --queue jobs");
+    assert!(ran.out.contains("no job has the type invioce") && !ran.out.contains("paused"), "{ran:?}");
+    assert!(ran.err.contains("did you mean invoice?"), "{ran:?}");
+
+    // A type can be paused before its first job comes.
+    assert_eq!(job("pause newsletter --queue jobs").code, 0);
+    assert_eq!(
+        number(&client, "select count(*) from pgwake.pauses where job_type = 'newsletter'").await,
+        1
+    );
+    assert!(job("resume newsleter --queue jobs").out.contains("did you mean newsletter?"));
+    for known in ["invoice", "report"] {
+        let ran = job(&format!("pause {known} --queue jobs"));
+        assert_eq!((ran.out, ran.err), (format!("jobs: {known} paused\n"), String::new()));
+    }
+}

@@ -119,14 +119,13 @@ async fn a_worker_warns_of_a_policy_that_limits_its_claims() {
     {
         let role = Role::watching(own, table, profile).await;
         own.execute(&format!("grant update on {table} to {}_oncall", own.db.name)).await;
-        let warnings = || {
+        let code_and_warnings = || {
             let ran = role.run(&["work"], &["--until-empty", "--", "true"]);
-            assert_eq!(ran.code, 0, "{ran:?}");
-            (ran.out + &ran.err).matches("Row security").count()
+            (ran.code, (ran.out + &ran.err).matches("Row security").count())
         };
-        assert_eq!(warnings(), 1, "{table}");
+        assert_eq!(code_and_warnings(), (3, 1), "{table}");
         role.follow_doctor().await;
-        assert_eq!(warnings(), 0, "{table}");
+        assert_eq!(code_and_warnings(), (0, 0), "{table}");
     }
 }
 

@@ -1,6 +1,6 @@
 -- Comparing errors is slow, so it checks only the first rows. The last of them is returned even if it doesn't fit, to say
 -- that there may be more. For a cause, the caller compares the errors.
-select id, place, version, fits, n >= {LIMIT} as is_last, state,
+select id, place, version, identity, failures, fits, n >= {LIMIT} as is_last, state,
        case when fits and {CAUSE} is not null then {error} end as error,
        kind, added
 from (

@@ -121,6 +121,27 @@ impl Queue {
         search.error.take().map_or_else(|| Ok(search.jobs()), Err)
     }
 
+    /// Whether a done job has this type, among about the newest `rows` rows.
+    pub(crate) async fn has_done_type(
+        &self,
+        session: &Session,
+        job_type: &str,
+        rows: u64,
+    ) -> Result<bool, Error> {
+        if !self.has_state(JobState::Done) {
+            return Ok(false);
+        }
+        let only = JobMatch {
+            job_type: Some(job_type.to_owned()),
+            state: Some(JobState::Done),
+            ..JobMatch::default()
+        };
+        let limits = SearchLimits { rows, counts_unjudged: false, ..SearchLimits::whole_table(1) };
+        let mut search = Box::pin(self.search(session, &only, limits)).await?;
+        Box::pin(search.finish(session)).await;
+        search.error.take().map_or_else(|| Ok(!search.jobs().is_empty()), Err)
+    }
+
     async fn unshared_ids(&self, session: &Session, ids: &[String]) -> Result<Vec<String>, Error> {
         let unshared = self.builder().unshared_ids();
         let rows = unshared.rows(session, &[WANTED_IDS.is(&ids)]).await?;
