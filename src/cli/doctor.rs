@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{Connect, Failure, Options, Outcome, print};
+use super::{Connect, Failure, Options, Outcome, first_contact, print};
 
 use crate::doctor::{describe_connection, run_checks_within};
 use crate::export::doctor;
@@ -44,10 +44,12 @@ pub(super) async fn run(connect: &Connect, args: DoctorArgs) -> Outcome {
     let conninfo = options.conninfo()?;
     let (worker, probe_timeout) = (options.settings().worker, options.settings().sampling.probe_timeout);
     let address = conninfo.address();
-    let (connection, found) = match run_checks_within(&conninfo, profiles, &worker, probe_timeout).await {
-        Ok(found) => (Check::pass("connection", format!("to {address}")), found),
-        Err(error) => (connection_failure(&conninfo, &error), Vec::new()),
-    };
+    let is_search = first_contact::is_search(connect, &profiles);
+    let (connection, found) =
+        match run_checks_within(&conninfo, profiles, is_search, &worker, probe_timeout).await {
+            Ok(found) => (Check::pass("connection", format!("to {address}")), found),
+            Err(error) => (connection_failure(&conninfo, &error), Vec::new()),
+        };
     let mut findings = vec![connection];
     findings.extend(describe_connection(&conninfo));
     findings.extend(found);

@@ -1,4 +1,4 @@
-//! Falls back on guessed tables if a database has no known queue, and says what to try if there are none.
+//! Adds guessed tables to the known queues of a database, and says what to try if there are none.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use super::{Connect, Failure, Options, print_err, print_warnings};
 use crate::postgres::{Conninfo, Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
-use crate::sampler::unknown_tables::{Guessed, find_tables, guess_tables};
+use crate::sampler::unknown_tables::{Guessed, KnownQueues, find_tables, guess_beside, guess_tables};
 use crate::sampler::{Sampler, Setup};
 use crate::text::{clean, did_you_mean, list_names, quote_shell};
 
@@ -67,31 +67,31 @@ pub(super) async fn add_guesses(
     Ok(found)
 }
 
-/// Adds the tables that surely are queues to `setup`, if the user has named no queue, and the application made all that are open.
+/// Adds the tables that surely are queues to `setup`, if the user has named no queue.
 /// Returns the tables that it has recognized. `None` if it hasn't looked, or couldn't.
 pub(super) async fn add_guesses_beside(
     connect: &Connect,
     setup: &mut Setup,
     sampler: &Sampler,
 ) -> Option<Vec<Draft>> {
-    if !is_search(connect, &setup.profiles) || !are_all_hand_written(sampler.queues()) {
+    if !is_search(connect, &setup.profiles) {
         return None;
     }
-    let session =
-        connect_sharing(&setup.conninfo, &sampler.slots(), setup.sampling.probe_timeout).await.ok()?;
-    let Guessed { mut profiles, mut tables } =
-        guess_tables(&session, sampler.queues(), &setup.profiles, None).await.ok()?;
-    // A table that doesn't fit its profile has a warning already.
-    let is_skipped = |relation: String| sampler.skipped().iter().any(|queue| queue.relation == relation);
-    profiles.retain(|profile| !is_skipped(profile.relation()));
-    tables.drafts.retain(|draft| !is_skipped(draft.relation()));
+    let Guessed { profiles, tables } =
+        search_beside(setup, &sampler.slots(), &sampler.known_queues()).await.ok()?;
     setup.profiles.extend(profiles);
     print_warnings(&left_out(&tables));
     Some(tables.drafts)
 }
 
-fn are_all_hand_written(queues: &[Queue]) -> bool {
-    queues.iter().all(|queue| queue.profile().is_hand_written())
+/// It has a session of its own, so that no table holds up the known queues.
+pub(super) async fn search_beside(
+    setup: &Setup,
+    slots: &Slots,
+    known: &KnownQueues,
+) -> Result<Guessed, Error> {
+    let session = connect_sharing(&setup.conninfo, slots, setup.sampling.probe_timeout).await?;
+    Box::pin(guess_beside(&session, known, &setup.profiles)).await
 }
 
 fn left_out(found: &Candidates) -> Vec<String> {
@@ -103,32 +103,14 @@ fn left_out(found: &Candidates) -> Vec<String> {
     unread.chain(cut).collect()
 }
 
-/// Names the other tables that look like queues, beside the `open` ones that `status` has printed, and the
-/// `skipped` ones that it has warned about.
-pub(super) async fn mention_others(
-    connect: &Connect,
-    setup: &Setup,
-    open: &[Queue],
-    skipped: &[queue::Skipped],
-) {
+/// Says how to check a guess, if `status` has printed one.
+pub(super) fn mention_guess(connect: &Connect, setup: &Setup, open: &[Queue]) {
+    let Some(guessed) = open.iter().find(|queue| queue.profile().is_guessed()) else { return };
     let options = hints::same_database(connect, &setup.conninfo, &setup.conninfo.dbname);
-    if let Some(guessed) = open.iter().find(|queue| queue.profile().is_guessed()) {
-        let table = quote_shell(&guessed.profile().typed_table());
-        print_err(format_args!(
-            "pgwake: to see how a guessed table is read: pgwake profile suggest{options} {table}"
-        ));
-        return;
-    }
-    if are_all_hand_written(open) {
-        return;
-    }
-    let Ok(session) = self::connect(&setup.conninfo, setup.sampling.probe_timeout).await else { return };
-    let Ok(found) = find_tables(&session, open, &setup.profiles).await else { return };
-    let is_other = |draft: &&Draft| skipped.iter().all(|queue| queue.relation != draft.relation());
-    for table in found.sure().filter(is_other).take(NAMED).map(Draft::table) {
-        let command = format!("pgwake status{options} --table {}", quote_shell(&table));
-        print_err(format_args!("pgwake: {table} looks like a queue, too: {command}"));
-    }
+    let table = quote_shell(&guessed.profile().typed_table());
+    print_err(format_args!(
+        "pgwake: to see how a guessed table is read: pgwake profile suggest{options} {table}"
+    ));
 }
 
 /// Adds what to try to a failure that's for lack of a queue.

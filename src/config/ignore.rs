@@ -7,13 +7,13 @@ use crate::text::did_you_mean;
 pub(crate) const OF_TYPES: &[&str] = &[
     "broken", "failing", "falling-behind", "job-repeats", "job-runs-long", "jobs-blocked", "leases-expired",
     "leftovers", "never-claimed", "no-success", "no-worker", "nothing-finishes", "nothing-starts", "oldest-ready",
-    "scheduled-overdue", "stopped", "type-waits", "very-late", "worker-gone",
+    "paused-jobs", "scheduled-overdue", "stopped", "type-waits", "very-late", "worker-gone",
 ];
 
 #[rustfmt::skip]
 pub(crate) const OF_QUEUES: &[&str] = &[
     "claim-slow", "claims-empty", "claims-fail", "connection-limit", "connections-full", "listener-not-reading",
-    "listener-transaction", "notify-lock", "notify-queue-fills", "notify-queue-grows", "old-snapshot", "read-only",
+    "listener-transaction", "no-profile", "notify-lock", "notify-queue-fills", "notify-queue-grows", "old-snapshot", "read-only",
     "reconnect-slow", "rows-locked", "table-locked", "unknown-state", "wake-ups-missing", "worker-stuck",
     "workers-throttled",
 ];

@@ -8,6 +8,7 @@ mod grants;
 mod ids;
 mod mentions;
 mod owner;
+mod paging;
 mod partitions;
 mod queue_checks;
 mod retention;
@@ -33,7 +34,7 @@ use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 use crate::sampler::server_figures;
-use crate::sampler::unknown_tables::find_tables;
+use crate::sampler::unknown_tables::{KnownQueues, find_tables};
 use crate::text::{clean_block, printable_sql, quote_shell};
 
 const STATEMENT: Duration = Duration::from_secs(2);
@@ -44,9 +45,11 @@ const CHECK: Duration = Duration::from_secs(20);
 const PING: Duration = Duration::from_secs(2);
 
 /// Runs the checks. A statement may take `probe_timeout`, if that's longer than it usually gets.
+/// `is_search` says that the user has named no queue.
 pub(crate) async fn run_checks_within(
     conninfo: &Conninfo,
     profiles: Vec<Profile>,
+    is_search: bool,
     worker: &config::WorkerSettings,
     probe_timeout: Duration,
 ) -> Result<Vec<Check>, Error> {
@@ -75,25 +78,30 @@ pub(crate) async fn run_checks_within(
     );
     // If this fails, so does the search for queues, which says why.
     let unfitted = unfitted.unwrap_or_default();
-    let queues = checks.open_queues(profiles.clone(), &unfitted).await;
+    let known = checks.open_queues(profiles.clone(), &unfitted).await;
+    let queues = &known.open;
     checks.found.extend(releases.into_iter().map(|line| Check::warn("library release", line)));
     if queues.iter().any(|queue| queue.profile().schema != "pgwake") {
-        checks.run([check("claim success", settings::statement_counts(session, &queues))]).await;
+        checks.run([check("claim success", settings::statement_counts(session, queues))]).await;
     }
-    checks.run([check("wake-ups", channel::test_wakeup(session, conninfo, &queues))]).await;
-    for queue in &queues {
+    checks.run([check("wake-ups", channel::test_wakeup(session, conninfo, queues))]).await;
+    for queue in queues {
         let from = checks.found.len();
         let relation = queue.profile().relation();
         let profile =
             unfitted.iter().find(|profile| profile.relation() == relation).unwrap_or(queue.profile());
         checks.run(checks_of_queue(session, queue, profile, worker)).await;
         checks.found.push(channel::queue_channel(queue));
+        checks.found.extend(paging::gaps(queue));
         for finding in &mut checks.found[from..] {
             finding.queue = Some(queue.name().to_owned());
         }
     }
+    if is_search {
+        checks.run([check("queues", paging::guessed_tables(session, &known, &profiles))]).await;
+    }
     checks.found.extend(session.left_out().into_iter().map(|line| Check::warn("owners", line)));
-    checks.found.extend(channel::shared_channels(&queues));
+    checks.found.extend(channel::shared_channels(queues));
     Ok(checks.finish())
 }
 
@@ -179,29 +187,25 @@ impl Checks<'_> {
     }
 
     /// Opens the queues to check. A queue that can't be opened becomes a finding. `unfitted` has a profile for each table.
-    async fn open_queues(&mut self, profiles: Vec<Profile>, unfitted: &[Profile]) -> Vec<Queue> {
+    async fn open_queues(&mut self, profiles: Vec<Profile>, unfitted: &[Profile]) -> KnownQueues {
         let was_named = profiles.iter().any(|p| !p.optional);
         let mut queues = Vec::new();
         let mut denials = Vec::new();
-        let (mut searched, own): (Vec<Profile>, Vec<Profile>) =
-            profiles.into_iter().partition(|p| p.is_written_in_sql());
+        let mut skipped = Vec::new();
+        // Each of these gets its own finding. For the others, the search that watchers make decides which profile a table has.
+        let (own, searched): (Vec<Profile>, Vec<Profile>) = profiles
+            .into_iter()
+            .partition(|p| !p.is_written_in_sql() && (was_named || p.schema == "pgwake"));
         for profile in own {
             if self.lost.is_some() {
                 break;
             }
-            // skip an unrelated table whose name happens to match a profile, unless the user asked for that profile
-            let is_ours = was_named || profile.schema == "pgwake";
             let error = match Queue::open(self.session, profile.clone()).await {
                 Ok(queue) => {
                     queues.push(queue);
                     continue;
                 }
                 Err(QueueError::Problem { problem, .. }) if !was_named && problem.is_absent() => continue,
-                // The search that watchers make decides whether it's a queue that can't be read.
-                Err(QueueError::Problem { .. }) if !is_ours => {
-                    searched.push(profile);
-                    continue;
-                }
                 Err(error) => error,
             };
             if error.is_denial() {
@@ -220,6 +224,7 @@ impl Checks<'_> {
                     self.found
                         .extend(cut.into_iter().chain(unread).map(|text| Check::warn("queues", text)));
                     queues.extend(found.queues);
+                    skipped = found.skipped;
                 }
                 Err(error) if error.is_denial() => denials.push(error),
                 Err(error) => self.report_queue_error(error).await,
@@ -232,7 +237,7 @@ impl Checks<'_> {
         if self.lost.is_none() && queues.is_empty() && !is_explained {
             self.found.push(no_queue(self.session).await);
         }
-        queues
+        KnownQueues { open: queues, skipped }
     }
 
     /// Lists the grants for the tables that aren't open. Returns whether any lacks one.

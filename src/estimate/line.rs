@@ -124,7 +124,21 @@ impl LineWatch {
             let found = read.found.as_ref().and_then(|found| found.get(&known.job.id));
             let state = found.and_then(|found| found.state);
             let attempts = found.map_or(again.and_then(|job| job.attempts), |found| found.attempts);
-            if matches!(state, Some(JobState::Running | JobState::Done)) || attempts > known.job.attempts {
+            let is_rescheduled = state == Some(JobState::Scheduled)
+                || state == Some(JobState::Ready)
+                    && again.is_none_or(|job| (job.due - known.job.due).as_seconds_f64() > SAME_AGE_S);
+            let runs =
+                known.job.last_run.zip(found.and_then(|found| found.last_run)).filter(|_| is_rescheduled);
+            if let Some((before, now)) = runs.filter(|(before, now)| before != now) {
+                let is_work = now.is_success_after(before);
+                left.worked |= is_work;
+                left.succeeded |= is_work;
+                left.restarted |= !is_work;
+                left.first_left |= place == 0;
+                started.push(known.job);
+            } else if matches!(state, Some(JobState::Running | JobState::Done))
+                || attempts > known.job.attempts
+            {
                 // A job that's back in its old place has failed, and is still in the way of the others.
                 let is_back =
                     again.is_some_and(|job| job.due == known.job.due) && state != Some(JobState::Running);
@@ -145,8 +159,8 @@ impl LineWatch {
                 known.job.due = again.map_or(known.job.due, |job| job.due.min(known.job.due));
                 self.waiting.push(known);
             } else if !matches!(state, Some(JobState::Blocked | JobState::Cancelled)) {
-                // Without a count of attempts, a quick run that failed or set the next turn looks like a person's change.
-                let may_have_run = found.is_none() || attempts.is_none();
+                // Without a count of attempts or a last run, a quick run that failed or set the next turn looks like a person's change.
+                let may_have_run = found.is_none() || attempts.is_none() && runs.is_none();
                 left.vanished |= may_have_run && known.job.attempts <= Some(FRESH_ATTEMPTS);
                 left.restarted |= may_have_run && known.job.attempts > Some(FRESH_ATTEMPTS);
                 left.first_left |= may_have_run && place == 0;
@@ -409,7 +423,7 @@ mod tests {
             attempts: Some(0),
             ..FirstJob::default()
         };
-        let still_ready = FoundJob { state: Some(JobState::Ready), attempts: Some(0) };
+        let still_ready = FoundJob { state: Some(JobState::Ready), attempts: Some(0), last_run: None };
         for found in [Some(HashMap::from([("99".to_owned(), still_ready)])), None] {
             let mut line = LineWatch::default();
             line.update(
@@ -454,7 +468,7 @@ mod tests {
         );
         assert_eq!(line.describe(now), None);
 
-        let done = FoundJob { state: Some(JobState::Done), attempts: Some(1) };
+        let done = FoundJob { state: Some(JobState::Done), attempts: Some(1), last_run: None };
         let found = Some(HashMap::from([("2".to_owned(), done)]));
         let jobs = vec![job("1", 600), job("3", 10)];
         let left = line.update(
@@ -471,7 +485,13 @@ mod tests {
 
     fn job_of(named_queue: &str, id: &str, waited_s: i64) -> FirstJob {
         let due = DateTime::UNIX_EPOCH - TimeDelta::seconds(waited_s);
-        FirstJob { id: id.to_owned(), named_queue: named_queue.to_owned(), due, attempts: Some(0) }
+        FirstJob {
+            id: id.to_owned(),
+            named_queue: named_queue.to_owned(),
+            due,
+            attempts: Some(0),
+            last_run: None,
+        }
     }
 
     fn read_of(jobs: &[FirstJob]) -> FirstJobs {

@@ -39,6 +39,8 @@ pub(crate) struct Report<'a> {
 
 pub(crate) struct QueueReport<'a> {
     pub name: &'a str,
+    /// Whether it comes after the queues that have a profile.
+    pub is_guessed: bool,
     pub diagnosis: Diagnosis,
     pub facts: Option<Facts<'a>>,
     pub series: &'a Series,
@@ -70,7 +72,7 @@ impl Report<'_> {
         let mut out = format!("**pgwake report** on {address}{label}, written {at}{by}\n");
         let is_shown = |(at, queue): &(usize, &QueueReport<'_>)| *at == 0 || queue.has_news();
         let (mut shown, healthy): (Vec<_>, Vec<_>) = self.queues.iter().enumerate().partition(is_shown);
-        shown.sort_by_key(|(_, queue)| std::cmp::Reverse(queue.diagnosis.level));
+        shown.sort_by_key(|(_, queue)| (queue.is_guessed, std::cmp::Reverse(queue.diagnosis.level)));
         for (place, (_, queue)) in shown.iter().take(QUEUES).enumerate() {
             queue.write(&mut out, place == 0);
         }
@@ -235,6 +237,7 @@ pub(crate) fn of_samples<'a>(
 ) -> Report<'a> {
     let queue = |sample: &'a Sample| {
         Some(QueueReport {
+            is_guessed: server.is_guessed(&sample.queue),
             name: &sample.queue,
             diagnosis: tracker.diagnose(sample),
             facts: Some(tracker.facts(sample)),
@@ -244,7 +247,7 @@ pub(crate) fn of_samples<'a>(
         })
     };
     let mut queues: Vec<QueueReport<'a>> = samples.iter().filter_map(queue).collect();
-    queues.sort_by_key(|queue| std::cmp::Reverse(queue.diagnosis.level));
+    queues.sort_by_key(|queue| (queue.is_guessed, std::cmp::Reverse(queue.diagnosis.level)));
     let (mut happened, mut done) = (Vec::new(), sum_up(audited));
     for sample in samples {
         let entry = |at, text: String| Entry { at, text: format!("{}: {text}", sample.queue) };

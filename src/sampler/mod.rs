@@ -18,7 +18,7 @@ pub(crate) use loops::attention::Shown;
 pub use loops::event_buffer::EventBuffer;
 pub use loops::fast_loop::{Sampler, pause};
 pub(crate) use loops::fleet::{Crowdings, FleetSetup, Origin, Patterns, watch_fleet};
-pub(crate) use loops::runner::{Controls, Depth, Progress, Runner};
+pub(crate) use loops::runner::{Controls, Depth, LoneRunner, Progress, Runner};
 pub use loops::slow::SlowSampler;
 pub use loops::worker_steps::watch;
 pub(crate) use reads::locks::{LockedTable, locked_tables};

@@ -18,7 +18,7 @@ use crate::cli::runtime::end_runtime;
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::cli::watch::{Guesses, Start, Started, Waits};
 use crate::cli::worker_status::WorkerStatus;
-use crate::cli::{Failure, Options, first_contact, runtime};
+use crate::cli::{Failure, Options, runtime};
 use crate::config;
 use crate::demo::Demo;
 use crate::model::{Audited, Intent, Message, MessageSink};
@@ -101,7 +101,7 @@ async fn connect(
     waits: Waits,
     sink: Arc<dyn MessageSink>,
 ) -> Result<Connected, Failure> {
-    let guesses = if network.options.is_some() { Guesses::BesideOwnTables } else { Guesses::Never };
+    let guesses = if network.options.is_some() { Guesses::BesideKnownQueues } else { Guesses::Never };
     let start = Start { waits, guesses };
     let connect = network.options.as_ref().map(|options| options.connect.clone()).unwrap_or_default();
     let Started { sampler, profiles, recognized } =
@@ -162,9 +162,6 @@ async fn run_network(
     };
     let worker = EmbeddedWorker::new(parts, watcher.listener.clone(), sink.clone());
     network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
-    let is_search =
-        options.as_ref().is_some_and(|options| first_contact::is_search(&options.connect, &setup.profiles));
-    let beside = (is_search && recognized.is_none()).then(|| watcher.sampler.queues().to_vec());
     let folder = options.and_then(|options| options.config.folder("profiles"));
     let mut guide = TableGuide::new(
         setup.conninfo.clone(),
@@ -176,7 +173,7 @@ async fn run_network(
     );
     guide.add_recognized(recognized.unwrap_or_default());
     let (tables, about_tables) = mpsc::channel(16);
-    let guide = Box::pin(guide.run(beside, about_tables));
+    let guide = Box::pin(guide.run(about_tables));
     let (interval, intervals) = watch::channel(setup.sampling.interval);
     let (watching, is_watching) = watch::channel(network.watch);
     worker.set_watched(network.watch);

@@ -15,7 +15,7 @@ use crate::model::{Message, MessageSink, Offer, TableEvent, TableIntent, TableRe
 use crate::postgres::{Conninfo, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Draft, Queue};
-use crate::sampler::unknown_tables::{find_tables, is_builtin};
+use crate::sampler::unknown_tables::is_builtin;
 use crate::text::clean;
 
 pub(super) struct TableGuide {
@@ -72,15 +72,7 @@ impl TableGuide {
         }
     }
 
-    /// `beside` are the known queues, if pgwake should look for further tables.
-    pub(super) async fn run(
-        mut self,
-        beside: Option<Vec<Queue>>,
-        mut intents: mpsc::Receiver<TableIntent>,
-    ) {
-        if let Some(open) = beside {
-            self.offered = self.find_others(&open).await.unwrap_or_default();
-        }
+    pub(super) async fn run(mut self, mut intents: mpsc::Receiver<TableIntent>) {
         if !self.offered.is_empty() {
             self.emit_offers();
         }
@@ -89,11 +81,6 @@ impl TableGuide {
             let event = event.unwrap_or_else(|failure| TableEvent::Failed { why: clean(&failure.line) });
             self.sink.emit(Message::Table(event));
         }
-    }
-
-    async fn find_others(&self, open: &[Queue]) -> Result<Vec<Draft>, Failure> {
-        let (session, profiles) = (self.session().await?, self.profiles.borrow().clone());
-        Ok(find_tables(&session, open, &profiles).await?.drafts)
     }
 
     async fn session(&self) -> Result<Session, Failure> {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use tokio::time::timeout;
 
+use super::found_tables::{FoundTables, look_beside, patience};
 use super::look::Look;
 use super::start::prefer_table;
 use super::state::State;
@@ -14,6 +15,7 @@ use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_sampler
 use crate::config::Sampling;
 use crate::diagnosis::check::{Ranges, check_listed, line, parse_range};
 use crate::diagnosis::figures::{Figure, Unit};
+use crate::diagnosis::views::found_tables::add_to_line;
 use crate::diagnosis::{Level, Range, fleet::check as fleet_check};
 use crate::model::describe_unlisted;
 use crate::sampler::Depth;
@@ -69,7 +71,8 @@ async fn check_queues(
     args: &CheckArgs,
     unlisted: &mut u64,
 ) -> Result<(Level, String), Failure> {
-    let deadline = Instant::now().checked_add(args.timeout);
+    let began = Instant::now();
+    let deadline = began.checked_add(args.timeout);
     let options = Options::load(connect, args.conninfo.clone())?;
     let mut setup = options.watch_setup()?;
     raise_cap(&mut setup.sampling, args);
@@ -81,17 +84,28 @@ async fn check_queues(
     print_warnings(&sampler.unopened());
     *unlisted = sampler.server().unlisted;
     let mut unread = sampler.server().describe_unread();
+    let of_found = State::quiet(options.settings());
+    let found = FoundTables::beside(&sampler, &options, of_found.clone());
     let mut look = Look::new(sampler, State::quiet(options.settings()));
     let rest = Box::pin(look.until_known(Depth::Findings, deadline));
     let left =
         || deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));
-    let is_complete = timeout(left().mul_f64(SHARE_FOR_RATES), rest).await.ok().transpose()?.is_some();
+    let rest = timeout(left().mul_f64(SHARE_FOR_RATES), rest);
+    let patience = patience(&setup, began.elapsed()).min(left() / 2);
+    let is_complete =
+        Box::pin(look_beside(rest, found.as_ref(), patience)).await.ok().transpose()?.is_some();
     unread.extend(timeout(left() / 2, look.other_names(connect)).await.ok().flatten());
     let ranges = Ranges { warning: args.warning.clone(), critical: args.critical.clone() };
     let watch = look.state.watch();
-    let (level, text) = check_listed(&watch.samples(), unread, &watch, &ranges);
+    let mut line = check_listed(&watch.samples(), unread, &watch, &ranges);
     // Hundreds of queues may leave no time to measure rates. A problem that was found counts all the same.
-    Ok(if is_complete || level > Level::Unknown { (level, text) } else { no_answer(args, *unlisted) })
+    if !is_complete && line.level <= Level::Unknown {
+        return Ok(no_answer(args, *unlisted));
+    }
+    if let Some(found) = &found {
+        add_to_line(&mut line, &of_found.watch(), |queue| found.advice(queue));
+    }
+    Ok((line.level, line.text()))
 }
 
 /// A member that hasn't answered in time is unknown. The others count all the same.

@@ -45,7 +45,7 @@ impl Look {
 
     /// Like [`Look::in_full`], but chooses and reads its queues as `check` does.
     pub(super) async fn for_status(options: &Options, waits: Waits) -> Result<Self, Failure> {
-        let start = Start { waits, guesses: Guesses::BesideOwnTables };
+        let start = Start { waits, guesses: Guesses::BesideKnownQueues };
         let sampler = connect(options, options.watch_setup()?, start).await?;
         Self::read_all(options, prefer_table(sampler).await).await
     }

@@ -3,13 +3,14 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use clap::builder::ArgPredicate;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+use super::found_tables::{FoundTables, look_beside, patience};
 use super::look::Look;
 use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
@@ -18,7 +19,7 @@ use crate::cli::options::settings;
 use crate::cli::signals::{Request, Signals};
 use crate::cli::{Connect, Failure, Options, Outcome, open_sampler, print, print_err};
 use crate::export::http::{self, Limits, Page};
-use crate::export::metrics::{CONTENT_TYPE, render, render_fleet};
+use crate::export::metrics::{CONTENT_TYPE, render_database, render_fleet};
 use crate::sampler::{Depth, Runner};
 use crate::tui::terminal;
 
@@ -78,13 +79,20 @@ fn page(metrics: &dyn Metrics, path: &str) -> Option<Page> {
     }
 }
 
-impl Metrics for State {
+/// The watches of one database.
+struct Database {
+    known: Arc<State>,
+    /// The tables that pgwake has found by itself.
+    found: Arc<State>,
+}
+
+impl Metrics for Database {
     fn text(&self) -> String {
-        render(&self.watch(), self.mono())
+        render_database(&self.known.watch(), &self.found.watch(), self.known.mono())
     }
 
     fn is_up(&self) -> bool {
-        self.watch().is_up(self.mono())
+        self.known.watch().is_up(self.known.mono())
     }
 }
 
@@ -105,16 +113,32 @@ pub(in crate::cli) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome
     }
     settings::set_option(options.settings_mut(), ("sampling", "interval"), Some(&args.interval))?;
     let setup = options.watch_setup()?;
-    let state = State::logging(options.settings());
+    let state = Arc::new(Database {
+        known: State::logging(options.settings()),
+        found: State::quiet(options.settings()),
+    });
     if args.once {
-        let mut look = Look::new(prefer_table(open_sampler(&setup).await?).await, state.clone());
-        Box::pin(look.until_known(Depth::All, None)).await?;
+        let began = Instant::now();
+        let sampler = prefer_table(open_sampler(&setup).await?).await;
+        let found = FoundTables::beside(&sampler, &options, state.found.clone());
+        let mut look = Look::new(sampler, state.known.clone());
+        let known = Box::pin(look.until_known(Depth::All, None));
+        Box::pin(look_beside(known, found.as_ref(), patience(&setup, began.elapsed()))).await?;
         return print(&state.text());
     }
     let sample = async || {
         let started =
             Start { waits: Waits::Always, guesses: Guesses::Never }.connect(connect, setup.clone()).await?;
-        Runner::start(prefer_table(started.sampler).await, state.clone()).run_unsteered().await;
+        let sampler = prefer_table(started.sampler).await;
+        let found = FoundTables::beside(&sampler, &options, state.found.clone());
+        let known = Runner::start(sampler, state.known.clone()).run_unsteered();
+        match found {
+            Some(found) => tokio::select! {
+                () = known => {}
+                never = Box::pin(found.keep_watching()) => match never {},
+            },
+            None => known.await,
+        }
         Ok(())
     };
     serve(args, state.clone(), sample).await

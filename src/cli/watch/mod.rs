@@ -1,6 +1,7 @@
 //! Starts a watch, and has the commands that print one without a screen.
 
 pub(super) mod check;
+mod found_tables;
 mod look;
 pub(super) mod metrics;
 mod start;

@@ -29,8 +29,8 @@ pub(in crate::cli) enum Waits {
 pub(in crate::cli) enum Guesses {
     Never,
     WithoutQueue,
-    /// Also beside queues that the application made itself. A profile for one of its tables doesn't hide the others.
-    BesideOwnTables,
+    /// Also beside known queues, unless the user has named one.
+    BesideKnownQueues,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +61,7 @@ impl Start {
         loop {
             let failure = match Box::pin(open_sampler(&setup)).await {
                 Ok(mut sampler) => {
-                    if self.guesses == Guesses::BesideOwnTables && recognized.is_none() {
+                    if self.guesses == Guesses::BesideKnownQueues && recognized.is_none() {
                         let known = setup.profiles.len();
                         recognized =
                             Box::pin(first_contact::add_guesses_beside(connect, &mut setup, &sampler))

@@ -70,13 +70,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: StatusArgs) -> Outcome 
     }
     let sampler = &look.runner.sampler;
     if !args.json && first_contact::is_search(connect, &sampler.setup().profiles) {
-        Box::pin(first_contact::mention_others(
-            connect,
-            sampler.setup(),
-            sampler.queues(),
-            sampler.skipped(),
-        ))
-        .await;
+        first_contact::mention_guess(connect, sampler.setup(), sampler.queues());
     }
     if args.watch { until_quit(keep_printing(look, &args)).await } else { Ok(()) }
 }

@@ -6,7 +6,7 @@ use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::harm::Excuse;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
-use crate::diagnosis::rule::finding::{Level, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::deaths::about_deaths;
 use crate::diagnosis::state::jobs::failures::{are_ends_reported, awaits_successes, may_show_successes};
@@ -99,7 +99,12 @@ impl Health {
         match level {
             Level::Ok | Level::Unknown => {
                 let mut judge = LeaseJudge::new(facts);
+                // `check` goes by the figure where a finding has one.
+                let is_undecided = |(finding, judged): (&Finding, &Judged)| {
+                    finding.figure.is_none() && judged.gap == Some(Gap::Undecided)
+                };
                 self.too_early().is_some()
+                    || verdicts.all().any(is_undecided)
                     || facts.leases().iter().any(|lease| judge.may_prove_stuck(lease))
                     || matches!(why_wait_is_unknown(facts), Some(Trouble::NotApplicable(_)))
             }

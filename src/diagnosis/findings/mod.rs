@@ -16,6 +16,7 @@ pub(super) mod leftovers;
 pub(super) mod listener_not_reading;
 pub(super) mod listener_transaction;
 pub(super) mod never_claimed;
+pub(super) mod no_profile;
 pub(super) mod no_success;
 pub(super) mod no_worker;
 pub(super) mod nothing_finishes;
@@ -26,6 +27,7 @@ pub(super) mod notify_queue_grows;
 pub(super) mod numbers_stale;
 pub(super) mod old_snapshot;
 pub(super) mod oldest_ready;
+pub(super) mod paused_jobs;
 pub(super) mod read_only;
 pub(super) mod reconnect_slow;
 pub(super) mod rows_locked;
@@ -96,6 +98,8 @@ pub static FINDINGS: &[Finding] = &[
     broken::FINDING,
     no_success::FINDING,
     leftovers::FINDING,
+    paused_jobs::FINDING,
+    no_profile::FINDING,
 ];
 
 /// The case of a finding that keeps all jobs waiting. It's young until one is late.
@@ -265,7 +269,8 @@ mod tests {
         for finding in FINDINGS.iter().filter(|f| f.scope != Scope::Samples) {
             assert!(verdict(finding.name, &empty).why_unjudged().is_some(), "{}", finding.name);
             let calm = verdict(finding.name, &calm("jobs"));
-            let needs_more = ["type-waits", "old-snapshot", "no-success"].contains(&finding.name);
+            let needs_more =
+                ["type-waits", "old-snapshot", "no-success", "no-profile"].contains(&finding.name);
             assert!(calm == Verdict::Good || needs_more, "{}: {calm:?}", finding.name);
         }
     }

@@ -1,6 +1,7 @@
 //! A transaction, replication slot or standby holds back VACUUM, so every read of the queue has to skip dead rows.
 
 use super::{Culprit, Facts, Judged, finding};
+use crate::diagnosis::rule::finding::Gap;
 use crate::model::VacuumBlockerKind;
 use crate::text::{age, millis};
 
@@ -25,6 +26,9 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.old_snapshot;
+    if reading.is_unread() {
+        return Judged::skipped("what keeps the dead rows isn't read yet").with_gap(Gap::Undecided);
+    }
     let Some(found) = reading.current() else { return Judged::unread(reading) };
     let Some(old) = found else { return Judged::good("none") };
     if facts.sample.row_lockers().any(|locker| locker.is_own_job() && locker.pid == old.blocker.pid) {

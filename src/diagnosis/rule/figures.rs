@@ -88,7 +88,7 @@ pub(crate) const TABLE: &[Row] = &[
         .with_flag("pgwake_given_up_jobs_capped", "1 if pgwake_given_up_jobs is an estimate or a lower bound."),
     row!(Jobs(|s| s.counts.paused.as_ref()))
         .in_json("paused").beside_ready("paused")
-        .in_metrics("pgwake_paused_jobs", "Due jobs that wait because their queue or type is paused. They raise no alert. Missing while there are none.")
+        .in_metrics("pgwake_paused_jobs", "Due jobs that wait because their queue or type is paused. They warn after a day. Missing while there are none.")
         .with_flag("pgwake_paused_jobs_capped", "1 if pgwake_paused_jobs is an estimate or a lower bound."),
     row!(Rate(|s| s.flow.failed.clone())).in_json("failed_per_second"),
     row!(Share(|s| s.vitals.claim_errors.clone()))

@@ -414,6 +414,8 @@ pub(in crate::diagnosis) enum Gap {
     NoPrivilege,
     /// The culprit may be among the sessions that this role can't see.
     HiddenSessions,
+    /// The next sample decides it.
+    Undecided,
 }
 
 impl Facts<'_> {
@@ -519,6 +521,7 @@ impl Judged {
             Trouble::NotApplicable(why) => Self::not_applicable(why),
             Trouble::Skipped(why) => Self::skipped(why),
             Trouble::NoPrivilege => Self::unknown(why.to_string()).with_gap(Gap::NoPrivilege),
+            Trouble::NotYet => Self::unknown(why.to_string()).with_gap(Gap::Undecided),
             _ => Self::unknown(why.to_string()),
         }
     }

@@ -94,19 +94,36 @@ impl Problems {
 /// [`check_listed`] in a database whose queues were all read.
 #[cfg(feature = "internals")]
 pub fn check(samples: &[Sample], tracker: &Watch, ranges: &Ranges) -> (Level, String) {
-    check_listed(samples, Vec::new(), tracker, ranges)
+    let line = check_listed(samples, Vec::new(), tracker, ranges);
+    (line.level, line.text())
 }
 
-/// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
+/// The plugin's output line.
+pub(crate) struct Line {
+    pub level: Level,
+    pub(super) parts: Vec<String>,
+    unseen: BTreeSet<&'static str>,
+    pub(super) data: Vec<String>,
+}
+
+impl Line {
+    pub(crate) fn text(&self) -> String {
+        let text = line(self.level, &with_unseen(self.parts.join(", "), self.unseen.clone()));
+        if self.data.is_empty() { text } else { format!("{text} | {}", self.data.join(" ")) }
+    }
+}
+
+/// The line has the worst level across all queues. It uses the same findings as the dashboard,
 /// but where a finding compares a figure with a limit, the figure's ranges decide instead. `unread` describes further queues.
 pub(crate) fn check_listed(
     samples: &[Sample],
     unread: Vec<String>,
     tracker: &Watch,
     ranges: &Ranges,
-) -> (Level, String) {
+) -> Line {
     if samples.is_empty() {
-        return (Level::Unknown, line(Level::Unknown, "found no job queue in this database"));
+        let parts = vec!["found no job queue in this database".to_owned()];
+        return Line { level: Level::Unknown, parts, unseen: BTreeSet::new(), data: Vec::new() };
     }
     let (mut problems, data) = find_problems(samples, tracker, ranges, true);
     // After a name that wasn't found, the other queues are only a hint.
@@ -115,14 +132,14 @@ pub(crate) fn check_listed(
     problems.all.splice(place..place, unread.into_iter().map(|text| (Level::Unknown, text)));
     let Problems { all: mut problems, pending, unseen, .. } = problems;
     problems.sort_by_key(|(level, _)| std::cmp::Reverse(*level));
-    let worst = problems.first().map_or(Level::Ok, |(level, _)| *level);
-    let text = if problems.is_empty() {
+    let level = problems.first().map_or(Level::Ok, |(level, _)| *level);
+    let parts = if problems.is_empty() {
         let figures = samples.iter().map(|sample| describe_healthy(sample, tracker));
-        pending.into_iter().chain(figures).collect::<Vec<_>>().join(", ")
+        pending.into_iter().chain(figures).collect()
     } else {
-        problems.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join(", ")
+        problems.into_iter().map(|(_, text)| text).collect()
     };
-    (worst, format!("{} | {}", line(worst, &with_unseen(text, unseen)), data.join(" ")))
+    Line { level, parts, unseen, data }
 }
 
 pub(in crate::diagnosis) fn with_unseen(text: String, unseen: BTreeSet<&'static str>) -> String {
@@ -187,7 +204,7 @@ fn lacks_sessions(finding: &Finding, judged: &Judged) -> bool {
     match judged.gap {
         Some(Gap::HiddenSessions) => true,
         Some(Gap::NoPrivilege) => finding.needs == Needs::Sessions,
-        None => false,
+        Some(Gap::Undecided) | None => false,
     }
 }
 
@@ -425,7 +442,17 @@ pub fn line(level: Level, text: &str) -> String {
     format!("PGWAKE {} - {text}", level.word().to_uppercase())
 }
 
-fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
+/// The performance data of a queue that no range applies to.
+pub(super) fn figures_without_limits(sample: &Sample) -> Vec<String> {
+    let mut data = Vec::new();
+    for figure in FIGURES.iter().filter(|figure| !figure.is_server_wide) {
+        let value = (figure.read)(sample).current().copied().flatten();
+        data.push(datum(&format!("{} {}", sample.queue, figure.name), figure, value, None, None));
+    }
+    data
+}
+
+pub(super) fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
     let ready = &s.counts.ready;
     let mut text = match ready.current() {
         Some(jobs) => format!("{}: {}{jobs} ready", s.queue, ready.quality().mark()),

@@ -1,6 +1,7 @@
 //! The assessment in the shapes that commands and lists show.
 
 pub mod check;
+pub(crate) mod found_tables;
 pub(crate) mod queue_row;
 pub(crate) mod quieting;
 pub(crate) mod release_grounds;

@@ -180,13 +180,23 @@ impl World {
                     None if job.due > self.now => JobState::Scheduled,
                     None => JobState::Ready,
                 };
-                found.insert(id, FoundJob { state: Some(state), attempts: Some(job.attempts) });
+                found.insert(
+                    id,
+                    FoundJob { state: Some(state), attempts: Some(job.attempts), last_run: None },
+                );
             } else if let Some(attempts) = self.done.get(&number) {
-                found.insert(id, FoundJob { state: Some(JobState::Done), attempts: Some(*attempts) });
+                found.insert(
+                    id,
+                    FoundJob { state: Some(JobState::Done), attempts: Some(*attempts), last_run: None },
+                );
             } else if let Some(end) = self.newest_ends().iter().rfind(|end| end.job.id == number) {
                 found.insert(
                     id,
-                    FoundJob { state: Some(JobState::Failed), attempts: Some(end.job.attempts) },
+                    FoundJob {
+                        state: Some(JobState::Failed),
+                        attempts: Some(end.job.attempts),
+                        last_run: None,
+                    },
                 );
             }
         }
@@ -197,6 +207,7 @@ impl World {
                 named_queue: job.named_queue.unwrap_or_default().to_owned(),
                 due: at(job.due),
                 attempts: Some(job.attempts),
+                last_run: None,
             });
         }
         FirstJobs { jobs, skips_forgotten: false, has_put_off_job: false, found: Some(found) }

@@ -12,6 +12,8 @@ mod page;
 #[cfg(feature = "internals")]
 pub use families::FAMILIES;
 pub(crate) use fleet::render_fleet;
+#[cfg(test)]
 pub(crate) use page::render;
+pub(crate) use page::render_database;
 
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";

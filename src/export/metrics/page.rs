@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::families::{FAMILIES, Value, family};
 use super::named_queues;
 use crate::diagnosis::figures::TABLE;
+use crate::diagnosis::views::found_tables::ALERT;
 use crate::diagnosis::{Phase, Watch, WorkerTotals, is_of_all_databases, is_server_wide};
 use crate::model::{Backlog, COMMIT, ListenState, Sample, ScanReason, VERSION};
 
@@ -113,10 +114,33 @@ impl Page {
     }
 }
 
+#[cfg(test)]
 pub(crate) fn render(watch: &Watch, mono: Duration) -> String {
+    render_database(watch, &Watch::default(), mono)
+}
+
+/// `found` watches the tables that pgwake has found by itself.
+pub(crate) fn render_database(watch: &Watch, found: &Watch, mono: Duration) -> String {
     let mut page = Page::new();
     add_database(&mut page, watch, mono);
+    if watch.is_up(mono) {
+        add_found_tables(&mut page, found);
+    }
     page.text()
+}
+
+/// These tables have no figures, because a rule might page on those.
+fn add_found_tables(page: &mut Page, found: &Watch) {
+    for queue in &found.queues {
+        page.put("pgwake_queue_guessed", &[&queue.name], 1.0);
+        let Some(sample) = queue.newest() else { continue };
+        let fires = queue.alerts.fires(ALERT, found.assessment(sample).verdicts.of(ALERT));
+        page.put(
+            "pgwake_alert_firing",
+            &[&queue.name, ALERT.name, ALERT.level.word()],
+            fires.map(f64::from),
+        );
+    }
 }
 
 pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {

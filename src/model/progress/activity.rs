@@ -33,6 +33,9 @@ pub struct Activity {
     /// Only while that goes on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unserved: Option<crate::model::Unserved>,
+    /// Whether the table has got a job within a day. It's read only if `check` or the exporter has found the table by itself.
+    #[serde(skip)]
+    pub gets_jobs: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub resumed: Vec<crate::model::Resumed>,
     /// Unread while no claim is slow.

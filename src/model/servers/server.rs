@@ -140,6 +140,10 @@ impl UnreadQueue {
 }
 
 impl Server {
+    pub(crate) fn is_guessed(&self, queue: &str) -> bool {
+        self.queues.iter().any(|facts| facts.name == queue && facts.is_guessed)
+    }
+
     /// A line for each reason why queues aren't read.
     pub(crate) fn describe_unread(&self) -> Vec<String> {
         const EXPLAINED: usize = 3;

@@ -2,8 +2,8 @@
 
 use super::channels::Channels;
 use super::recognize::{
-    ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, out_marks, read_words,
-    settle_clocks,
+    ChannelFinder, ServerTime, Waiting, clocks_of, failure_counts, find_forms, last_run, name_state_column,
+    out_marks, read_words, settle_clocks,
 };
 use super::work_plan::WorkPlan;
 use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneDoubt, ZoneWatch, zone_setting};
@@ -198,6 +198,7 @@ async fn complete_layout(
         let sql = LayoutSql { clocks, ..sql };
         let mut library = sql.library();
         sql.add_actions(&mut library);
+        library.job.last_run = last_run_sql(shape, &layout);
         if let Some(why) = why_unknown.as_ref().filter(|_| doubted == DoubtedTimes::Unknown) {
             library.forget_times(why);
         }
@@ -218,6 +219,21 @@ async fn complete_layout(
     }
     completed.layout = Some(Box::new(layout));
     Ok(Derived { sql: derived, channels, completed })
+}
+
+/// The parts of a `LastRun`, as an array. `None` unless the table has a due time, and a column for the last run.
+fn last_run_sql(shape: &Shape, layout: &Layout) -> Option<String> {
+    let time = last_run(shape).filter(|column| !layout.uses(&column.name))?.sql();
+    layout.column(Role::RunAt).filter(|due| layout.column(Role::CreatedAt) != Some(due))?;
+    let counts = Vec::from_iter(
+        failure_counts(shape, layout).into_iter().map(|it| format!("coalesce({}, 0)::int8", it.sql())),
+    );
+    let failures = if counts.is_empty() { "null".to_owned() } else { counts.join(" + ") };
+    let error = match layout.column(Role::LastError).and_then(|name| shape.column(name)) {
+        Some(error) => format!("hashtext(nullif(left({}::text, 1000), ''))", error.sql()),
+        None => "null".to_owned(),
+    };
+    Some(format!("array[hashtext(coalesce({time}::text, '')), {failures}, {error}]::int8[]"))
 }
 
 /// The clocks by which no job seems later than it is.

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::HashSet;
 
 use super::listing::{Listing, chosen_queue, is_search};
+use super::missed::missed_tables;
 use super::open::open_each;
 use super::skipped::{Obstacle, Skipped};
 use crate::model::Trouble;
@@ -37,7 +38,7 @@ impl Opened {
     }
 
     /// Keeps queues that were open until now, and weren't opened again. Their figures then say what's wrong.
-    fn keep(&mut self, before: &[Queue], keeps_all: bool) {
+    fn keep(&mut self, before: &[Queue], stays: impl Fn(&Queue) -> bool) {
         let mut kept = Vec::new();
         for old in before {
             let relation = old.profile().relation();
@@ -51,7 +52,7 @@ impl Opened {
             match self.skipped.iter().find(|skipped| skipped.is(old)) {
                 // A lock is only reported for open queues.
                 Some(Skipped { obstacle: Obstacle::Locked, .. }) => kept.push(old.clone()),
-                _ if !keeps_all => {}
+                _ if !stays(old) => {}
                 Some(Skipped { obstacle: Obstacle::Misfit, why, .. }) => {
                     kept.push(old.without_figures(why))
                 }
@@ -78,7 +79,7 @@ pub async fn open_all(session: &Session, profiles: &[Profile]) -> Result<Vec<Que
 /// Opens queues as [`open_all`] does, and also says which ones it couldn't open.
 ///
 /// `before` are the queues that were open until now. One whose table is gone or doesn't fit any more stays, so that its
-/// figures report that, if the user has named it or if no other queue is left.
+/// figures report that, if the user has named it, if no other known queue is left, or if it's among the `missed_tables`.
 pub(crate) async fn find_queues(
     session: &Session,
     profiles: &[Profile],
@@ -86,8 +87,18 @@ pub(crate) async fn find_queues(
 ) -> Result<Found, QueueError> {
     let profiles = &with_found_channels(or_builtin(profiles), before);
     let mut opened = open_chosen(session, profiles, before, &[]).await?;
-    opened.keep(before, opened.queues.is_empty() || chosen_queue(profiles).is_some());
-    let Opened { queues, mut skipped, first_error, unlisted } = opened;
+    let has_only_guesses = opened.queues.iter().all(|queue| queue.profile().is_guessed());
+    let missed = missed_tables(session, profiles, before, &opened.queues).await?;
+    let keeps_all = opened.queues.is_empty() || chosen_queue(profiles).is_some();
+    opened.keep(before, |old| {
+        keeps_all
+            || has_only_guesses && !old.profile().is_guessed()
+            || missed.contains(&old.profile().relation())
+    });
+    let Opened { mut queues, mut skipped, first_error, unlisted } = opened;
+    if is_search(profiles) {
+        queues.sort_by_key(|queue| queue.profile().is_guessed());
+    }
     if let Some(error) = first_error
         && queues.is_empty()
     {
@@ -226,6 +237,12 @@ async fn open_required(
                 found.queues.push(known.ok_or(QueueError::Problem { queue, problem })?);
             }
             Err(e) if ends_search(&e) => return Err(e),
+            // pgwake has found this table by itself.
+            Err(e)
+                if profile.layout().is_some_and(|layout| layout.is_guessed && !layout.is_only_a_name) =>
+            {
+                found.skip(profile, e)
+            }
             Err(e) if !before.is_empty() || profile.is_written_in_sql() && e.lacks_column() => {
                 found.skip(profile, e)
             }

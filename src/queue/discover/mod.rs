@@ -11,6 +11,7 @@ mod detect;
 mod job_ids;
 mod last_change;
 mod listing;
+mod missed;
 mod open;
 mod partner;
 mod pause_table;

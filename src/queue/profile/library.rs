@@ -253,6 +253,9 @@ pub struct JobSql {
     /// Where `started_at` is missing or null: the start of a job, but only while it's running.
     #[serde(skip)]
     pub running_since: Option<String>,
+    /// In a table whose rows are rescheduled: an array of the parts of a `LastRun`.
+    #[serde(skip)]
+    pub last_run: Option<String>,
     /// Seconds that this job may run; null if it has no limit of its own.
     pub timeout: Option<String>,
     /// Whether a running job's worker would hold a lock in the database, and nobody does.

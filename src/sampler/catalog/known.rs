@@ -6,6 +6,7 @@ use chrono::{DateTime, Utc};
 use futures_util::future::try_join_all;
 use tokio::join;
 
+use super::unknown_tables::KnownQueues;
 use crate::model::{Reading, Role, Server, Trouble, describe_unlisted};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
@@ -117,6 +118,10 @@ impl Known {
             return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
         }
         Ok(())
+    }
+
+    pub(in crate::sampler) fn known_queues(&self) -> KnownQueues {
+        KnownQueues { open: self.queues.clone(), skipped: self.skipped.clone() }
     }
 
     pub(super) fn add_skipped(&mut self, queue: Skipped) {

@@ -2,13 +2,37 @@
 
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, Candidates, Queue};
+use crate::queue::{self, Candidates, Queue, Skipped};
 
 /// What a watch falls back on for the tables that have no profile.
 pub(crate) struct Guessed {
     /// For the tables that surely are queues.
     pub profiles: Vec<Profile>,
     pub tables: Candidates,
+}
+
+/// What a search by profiles has found.
+#[derive(Clone, Default)]
+pub(crate) struct KnownQueues {
+    pub open: Vec<Queue>,
+    pub skipped: Vec<Skipped>,
+}
+
+/// Finds the further queues of a database, for every command that watches all of them.
+pub(crate) async fn guess_beside(
+    session: &Session,
+    known: &KnownQueues,
+    profiles: &[Profile],
+) -> Result<Guessed, Error> {
+    let mut guessed = guess_tables(session, &known.open, profiles, None).await?;
+    // A table that doesn't fit its profile has a warning already.
+    let is_skipped = |relation: String| known.skipped.iter().any(|queue| queue.relation == relation);
+    guessed.profiles.retain(|profile| !is_skipped(profile.relation()));
+    guessed.tables.drafts.retain(|draft| !is_skipped(draft.relation()));
+    guessed.tables.unread.retain(|(table, _)| {
+        known.skipped.iter().all(|queue| queue.relation.replace('"', "") != table.replace('"', ""))
+    });
+    Ok(guessed)
 }
 
 /// `wanted` is the name of the only queue that counts.

@@ -18,12 +18,13 @@ use crate::model::{
 };
 use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
 use crate::queue::profile::Profile;
-use crate::queue::{self, BATCH, Queue, QueueError};
+use crate::queue::{self, BATCH, CatalogStamp, Queue, QueueError};
 use crate::sampler::catalog::channel_watch::ChannelWatch;
 use crate::sampler::catalog::known::Known;
 use crate::sampler::catalog::new_guesses::NewGuesses;
 use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::catalog::queue_changes::describe_changes;
+use crate::sampler::catalog::unknown_tables::KnownQueues;
 use crate::sampler::pacer::{Pacer, Read};
 use crate::sampler::reads::chosen_name::NameContext;
 use crate::sampler::reads::deeds::NewDeeds;
@@ -56,6 +57,9 @@ pub struct Sampler {
     open: Opened,
     /// Wake-up channels of the open queues.
     channels: watch::Sender<Vec<String>>,
+    /// Gets the queues after each change of the catalog.
+    searches: watch::Sender<KnownQueues>,
+    searched_at: Option<CatalogStamp>,
     channel_watch: ChannelWatch,
     guesses: NewGuesses,
     write_access: WriteAccess,
@@ -78,7 +82,11 @@ pub struct Sampler {
 
 impl Sampler {
     pub async fn connect(setup: Setup) -> Result<Self, QueueError> {
-        let slots = Slots::default();
+        Self::connect_sharing(setup, Slots::default()).await
+    }
+
+    /// On a connection of `slots` if no other is free.
+    pub(crate) async fn connect_sharing(setup: Setup, slots: Slots) -> Result<Self, QueueError> {
         let pacer = Pacer::new(&setup.sampling);
         let open = open_for_passes(&setup, &slots, &pacer, &[]).await?;
         let passes = Passes::default();
@@ -87,6 +95,8 @@ impl Sampler {
             pacer,
             setup,
             channels: watch::Sender::new(queue::channels(&open.known().queues)),
+            searches: watch::Sender::new(open.known().known_queues()),
+            searched_at: open.catalog.watch.stamp(),
             channel_watch: ChannelWatch::default(),
             guesses: NewGuesses::default(),
             write_access: WriteAccess::default(),
@@ -146,8 +156,13 @@ impl Sampler {
         self.open.known().unopened(&self.open.session)
     }
 
-    pub(crate) fn skipped(&self) -> &[crate::queue::Skipped] {
-        &self.open.known().skipped
+    pub(crate) fn known_queues(&self) -> KnownQueues {
+        self.open.known().known_queues()
+    }
+
+    /// The known queues. It changes with the catalog, even if they stay the same.
+    pub(crate) fn searches(&self) -> watch::Receiver<KnownQueues> {
+        self.searches.subscribe()
     }
 
     pub fn queues(&self) -> &[Queue] {
@@ -173,6 +188,12 @@ impl Sampler {
     pub(crate) fn read_only_leases(&mut self) {
         self.skip_errors();
         self.passes.is_for_leases = true;
+    }
+
+    /// From now on, samples say whether a table still gets jobs, and have no causes of failures.
+    pub(crate) fn read_as_found_tables(&mut self) {
+        self.skip_errors();
+        self.passes.is_for_found_tables = true;
     }
 
     /// From now on, passes go on through the finished jobs until they have read them all.
@@ -286,6 +307,10 @@ impl Sampler {
         let has_changed = self.audience == Audience::Look && self.open.has_catalog_changed().await;
         if has_changed || self.open.catalog.watch.is_due() {
             Box::pin(self.open.ensure_same_queues(&self.setup)).await?;
+        }
+        let stamp = self.open.catalog.watch.stamp();
+        if stamp.is_some() && std::mem::replace(&mut self.searched_at, stamp) != stamp {
+            self.searches.send_replace(self.known_queues());
         }
         Ok(samples)
     }

@@ -37,6 +37,8 @@ pub(super) struct Passes {
     pub spellings: Spellings,
     /// Whether a pass ends with its first round, which has the counts and the leases.
     pub is_for_leases: bool,
+    /// Whether `check` or the exporter has found the tables by itself.
+    pub is_for_found_tables: bool,
     /// The number of the current pass.
     pub number: u64,
 }
@@ -199,6 +201,10 @@ impl Passes {
             }
             sample.cost.pass_ms += first_jobs_ms;
             let history = self.histories.entry(sample.queue.clone()).or_default();
+            if self.is_for_found_tables {
+                followed.activity.gets_jobs =
+                    Some(history.newest_job.is_recent(sample, session, pacer, queue).await);
+            }
             history.estimator.follow(sample, followed, thresholds);
             sample.activity.missed.extend(history.missed());
             history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);

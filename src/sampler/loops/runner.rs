@@ -165,6 +165,37 @@ impl Runner {
     }
 }
 
+/// A fast pass that runs alone, on one session.
+pub(crate) struct LoneRunner {
+    sampler: Box<Sampler>,
+    sink: Arc<dyn MessageSink>,
+}
+
+impl LoneRunner {
+    /// Tells `sink` about the server.
+    pub(crate) fn start(sampler: Sampler, sink: Arc<dyn MessageSink>) -> Self {
+        sampler.announce(sink.as_ref());
+        Self { sampler: Box::new(sampler), sink }
+    }
+
+    /// Watches until `is_enough` says so after a pass. Fails if the session is lost.
+    pub(crate) async fn look(&mut self, is_enough: impl Fn() -> bool) -> Result<(), QueueError> {
+        loop {
+            pass(&mut self.sampler, self.sink.as_ref()).await?;
+            if is_enough() {
+                return Ok(());
+            }
+            sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    /// Watches until the future is dropped, and reconnects whenever the session is lost.
+    pub(crate) async fn run(self) {
+        let (_running, stop) = watch::channel(false);
+        Box::pin(self.sampler.keep_sampling(self.sink, watch::channel(Duration::ZERO).1, stop)).await;
+    }
+}
+
 async fn pass(sampler: &mut Sampler, sink: &dyn MessageSink) -> Result<(), QueueError> {
     let mut reopens = 0;
     let samples = loop {

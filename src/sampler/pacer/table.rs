@@ -50,6 +50,8 @@ pub(in crate::sampler) enum Read {
     /// While the queue is healthy. A rate is good for 10 s.
     CalmActivity,
     Unserved,
+    /// Whether a table without a profile still gets jobs.
+    NewestJob,
     Errors,
     /// The types of a state that's too large to group.
     Types,
@@ -106,6 +108,7 @@ impl Read {
             Self::ActivityWhileLate    => row(Account::Activity,   0.20, 3.0,     60,   60),
             Self::ActivityBesideSurvey => row(Account::Activity,   0.04, 3.0,     60,   60),
             Self::CalmActivity         => row(Account::Activity,   0.01, 0.0,     8,    8),
+            Self::NewestJob            => row(Account::Activity,   0.04, 10.0,    120,  120),
             Self::Unserved             => row(Account::Activity,   0.04, 10.0,    120,  120),
             Self::Errors               => row(Account::Details,    0.20, 0.0,     5,    30),
             Self::Types                => row(Account::Details,    0.05, 0.0,     600,  600),

@@ -14,6 +14,7 @@ use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_serve
 use super::calm::Calm;
 use super::clients::ClientWatch;
 use super::glimpses::Glimpses;
+use super::newest_job::NewestJobReader;
 use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Sharers, Surveys};
 use super::row_holders::mark_holders;
 use super::server_figures;
@@ -39,6 +40,7 @@ pub(in crate::sampler) struct History {
     pub(in crate::sampler) readings: Readings,
     pub(in crate::sampler) glimpses: Glimpses,
     pub(in crate::sampler) unserved: UnservedReader,
+    pub(in crate::sampler) newest_job: NewestJobReader,
     pub(in crate::sampler) calm: Calm,
     row_changes: Periodic<Option<RowChanges>>,
     /// Findings need each lease of a dead worker.
@@ -370,6 +372,7 @@ fn collect_evidence(
         behind: Reading::default(),
         read_only: Reading::default(),
         old_snapshot: match &server.blockers {
+            None if history.readings.low_mark.awaits_blocker() => Reading::default(),
             None => Reading::exact(history.readings.low_mark.old_snapshot(), now),
             Some(blockers) => blockers.map(|blockers| {
                 history.readings.low_mark.set_blocker(oldest_blocker(blockers));

@@ -12,6 +12,7 @@ pub(super) mod fast;
 mod first_jobs;
 mod glimpses;
 pub(super) mod locks;
+mod newest_job;
 pub(super) mod past;
 pub(super) mod readings;
 mod row_holders;

@@ -184,13 +184,3 @@ pub(super) fn resume(ui: Ui<'_>) -> Option<Offer> {
 pub(super) fn explain(ui: Ui<'_>) -> Option<Offer> {
     Offer::of_key(ui, Action::Details).filter(|_| ui.app.explains_verdict() && ui.app.sample().is_some())
 }
-
-/// The key for another table that looks like a queue.
-pub(super) fn other_table(ui: Ui<'_>) -> Option<Offer> {
-    let app = ui.app;
-    if app.playing().is_some() || app.facts().is_some_and(|facts| facts.is_guessed) {
-        return None;
-    }
-    let has_other = app.live().offers.iter().any(|offer| offer.doubt.is_none());
-    has_other.then(|| Offer::new(Action::Table, "another table looks like a queue"))
-}

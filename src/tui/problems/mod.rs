@@ -32,7 +32,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
     let elsewhere = ui.app.trouble_elsewhere(ui.now);
     let has_more = shown.len() > TITLE_LINES || elsewhere.is_some();
     let hidden = hide_overflow(&mut shown, TITLE_LINES - usize::from(has_more));
-    let offers: Vec<Offer> = keys::other_table(ui).into_iter().chain(keys::resume(ui)).collect();
+    let offers: Vec<Offer> = Vec::from_iter(keys::resume(ui));
     let notes = &notes(ui, &verdict);
     let spare = usize::from(area.height).saturating_sub(shown.len() + usize::from(has_more));
     let mut y = draw_entries(ui, buf, area, &shown, spare);

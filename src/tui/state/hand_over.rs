@@ -57,6 +57,7 @@ fn report(app: &App, now: Now) -> Report<'_> {
 fn of_queue<'a>(app: &'a App, queue: &'a QueueState, now: Now) -> QueueReport<'a> {
     QueueReport {
         name: &queue.name,
+        is_guessed: app.world().server.as_ref().is_some_and(|server| server.is_guessed(&queue.name)),
         diagnosis: app.diagnosis_of(queue, now),
         facts: queue.facts(&app.setup, app.shown_now(now).mono),
         series: &queue.series,

@@ -979,13 +979,13 @@ select * from (
 ) one limit 1;
 
 -- first_jobs
-select case when length(f.id) <= 400 then f.id end as id, f.attempts, f.named_queue,
+select case when length(f.id) <= 400 then f.id end as id, f.attempts, f.named_queue, f.last_run,
        date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
        false as has_put_off_job, extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
-  (select (t."id")::text, (t."run_at"), (t."attempts"::int8)::int8, left(''::text, 512) from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
+  (select (t."id")::text, (t."run_at"), (t."attempts"::int8)::int8, left(''::text, 512), null::int8[] from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
    and (t."run_at") >= now() - make_interval(secs => date_part('epoch', now()) - $1::float8) order by (t."run_at") limit $2::int8)
-) f(id, due, attempts, named_queue)
+) f(id, due, attempts, named_queue, last_run)
 order by f.due
 limit $2::int8;
 
@@ -1001,7 +1001,7 @@ union all
 ) one limit 1;
 
 -- followed_jobs
-select pgwake_followed.id, f.state, f.attempts
+select pgwake_followed.id, f.state, f.attempts, f.last_run
 from unnest($1::text[]) pgwake_followed(id), lateral (
   select * from ((select case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) then 'cancelled'
      when (t."status" = 'running') then 'running'
@@ -1009,8 +1009,8 @@ from unnest($1::text[]) pgwake_followed(id), lateral (
      when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled'
      when (t."status" = 'done') then 'done'
      when (t."status" = 'failed') then 'failed' end,
-     case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) then null else (t."attempts"::int8)::int8 end
-   from "pgwake"."jobs" t where (t."id" = pgwake_followed.id::bigint) limit 1)) f(state, attempts) limit 1
+     case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) then null else (t."attempts"::int8)::int8 end, null::int8[]
+   from "pgwake"."jobs" t where (t."id" = pgwake_followed.id::bigint) limit 1)) f(state, attempts, last_run) limit 1
 ) f;
 
 -- give_back

@@ -493,13 +493,13 @@ select * from (
 ) one limit 1;
 
 -- first_jobs
-select case when length(f.id) <= 400 then f.id end as id, f.attempts, f.named_queue,
+select case when length(f.id) <= 400 then f.id end as id, f.attempts, f.named_queue, f.last_run,
        date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
        false as has_put_off_job, extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
-  (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8, left(coalesce((t.queue)::text, ''), 512) from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
+  (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8, left(coalesce((t.queue)::text, ''), 512), null::int8[] from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
    and (t.scheduled_at) >= now() - make_interval(secs => date_part('epoch', now()) - $1::float8) order by (t.scheduled_at) limit $2::int8)
-) f(id, due, attempts, named_queue)
+) f(id, due, attempts, named_queue, last_run)
 order by f.due
 limit $2::int8;
 
@@ -523,7 +523,7 @@ union all
 ) one limit 1;
 
 -- followed_jobs
-select pgwake_followed.id, f.state, f.attempts
+select pgwake_followed.id, f.state, f.attempts, f.last_run
 from unnest($1::text[]) pgwake_followed(id), lateral (
   select * from ((select case
      when (t.state = 'running') then 'running'
@@ -534,8 +534,8 @@ from unnest($1::text[]) pgwake_followed(id), lateral (
      when (t.state = 'pending') then 'blocked'
      when (t.state = 'completed') then 'done'
      when (t.state = 'discarded') then 'failed'
-     when (t.state = 'cancelled') then 'cancelled' end, (t.attempt)::int8
-   from "public"."river_job" t where (t.id = pgwake_followed.id::bigint) limit 1)) f(state, attempts) limit 1
+     when (t.state = 'cancelled') then 'cancelled' end, (t.attempt)::int8, null::int8[]
+   from "public"."river_job" t where (t.id = pgwake_followed.id::bigint) limit 1)) f(state, attempts, last_run) limit 1
 ) f;
 
 -- give_up

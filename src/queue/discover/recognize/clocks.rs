@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::names::{fits, has_epoch_default, is_aside, may_hold_times};
+use super::names::{fits, has_epoch_default, is_aside, may_hold_times_in};
 use super::sample::{Group, Sample, ServerTime, latest_of};
 use crate::model::JobState;
 use crate::queue::profile::{Clock, Clocks, Column, Kind, Layout, Role, Shape, UNITS};
@@ -335,7 +335,7 @@ pub(in crate::queue) fn clocks_to_write(layout: &Layout, shape: &Shape, time: &S
             || column.kind == Kind::Timestamp && layout.zone.is_some()
         {
             clocks.extend(clocks_among([column.name.as_str()].into_iter(), layout, shape, time));
-        } else if may_hold_times(column) {
+        } else if may_hold_times_in(layout, column) {
             clocks.insert(column.name.clone(), Clock::Unknown);
         }
     }

@@ -37,7 +37,8 @@ mod waiting;
 use futures_util::future::join_all;
 use tokio::try_join;
 
-use crate::postgres::{Error, Session};
+use crate::model::ErrorDetails;
+use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::Queue;
 use crate::queue::profile::{Layout, Shape};
 use crate::text::{clean, sql_name};
@@ -52,7 +53,7 @@ pub(super) use fencing::choose_fencing;
 pub(super) use guess::limit_in_index;
 pub(super) use memory::Memory;
 pub(crate) use mistakes::find_mistakes;
-pub(super) use names::out_marks;
+pub(super) use names::{failure_counts, last_run, out_marks};
 pub(super) use names::{fits, is_cancel_mark, is_lease_end, is_step_of_work, may_name_worker};
 pub(super) use order::{find_order, is_default_order};
 pub(crate) use revision::{Revision, Seen};
@@ -100,6 +101,14 @@ impl Candidates {
             let table = clean(&format!("{}.{}", sql_name(&shape.schema), sql_name(&shape.table)));
             let draft = async {
                 shape.add_details(session).await?;
+                if !shape.may_read {
+                    // The server would log an error at each search.
+                    let why = format!("permission denied for table {}", clean(&shape.table));
+                    return Err(Error::Statement(ErrorDetails::new(
+                        Some(sqlstate::INSUFFICIENT_PRIVILEGE),
+                        why,
+                    )));
+                }
                 Draft::guess(session, shape, &statements, Memory::default()).await
             };
             draft.await.map_err(|error| (points, table, error))

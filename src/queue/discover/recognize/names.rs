@@ -66,7 +66,7 @@ const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+
 const DUE_DAY: &str =
     "^senddate$ ^rundate$ ^duedate$ ^processon$ ^processdate$ ^deliveron$ ^executiondate$";
 const LOCKED: &str = "lock+!block+!unlock claim reserv picked taken acquir fetched leased dequeu checkedout pulled \
-                      processingat processingsince processingstart";
+                      runningsince processingat processingsince processingstart";
 const STARTED: &str =
     "started ^starttime$ began begun runningat lastattempt latestattempt lasttried attemptedat";
 const SENT: &str = "sent+!consent+!present sended published dispatched relayed delivered";
@@ -83,8 +83,8 @@ const CREATED: &str = "creat insert enqueu queued added occurred submitted recei
 pub(super) const OF_ROW: &str =
     "^time$ ^date$ ^datetime$ ^dt$ ^at$ ^when$ ^stamp ^tstamp$ ^touched ^saved ^written ^since$";
 /// Names of numbers that may count from 1970.
-const EPOCH: &str = "at$ atms$ on$ time$ timems$ until$ untilms$ after$ epoch unix millis ts$ timestamp ^vt$ \
-                     ^created$ expires$ expiry$ ^time+ed$";
+const EPOCH: &str = "at$+!format$+!repeat$ atms$ on$+!version$+!duration$+!position$+!partition$+!iteration$+!revision$ time$ \
+                     timems$ until$ untilms$ after$ epoch unix millis edts$ timestamp ^vt$ ^created$ expires$ expiry$ ^time+ed$";
 /// The same for numbers that are too wide to be meant as flags.
 const WIDE_EPOCH: &str = "^scheduled$ ^eta$ ^due$ ^enqueued$ ^inserted$ ^nextrun$ ^notbefore$";
 /// Flags for a failure, which may not be the last one.
@@ -197,7 +197,54 @@ pub(in crate::queue) fn may_hold_times(column: &Column) -> bool {
         return column.kind.is_time();
     }
     let is_wide = column.kind == Kind::Number || column.type_name == "bigint";
-    fits(&column.name, EPOCH) || has_epoch_default(column) || is_wide && fits(&column.name, WIDE_EPOCH)
+    fits(&column.name, EPOCH)
+        || ends_with_ts(&column.name)
+        || has_epoch_default(column)
+        || is_wide && fits(&column.name, WIDE_EPOCH)
+}
+
+/// Whether `ts` is a word of its own, and not the end of a plural such as `attempts`.
+fn ends_with_ts(name: &str) -> bool {
+    const JOINED: &str = "lockts$ runts$ duets$ startts$ endts$ nextts$ retryts$ attemptts$ createts$ updatets$ sentts$ donets$";
+    let last_word = name.rsplit(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
+    let is_camel_case = ["Ts", "TS"]
+        .iter()
+        .any(|end| last_word.strip_suffix(end).is_some_and(|rest| rest.ends_with(char::is_lowercase)));
+    last_word.eq_ignore_ascii_case("ts") || is_camel_case || fits(name, JOINED)
+}
+
+/// Whether a column may hold times, and has no role that rules this out. A column of the key may have a second role.
+pub(super) fn may_hold_times_in(layout: &Layout, column: &Column) -> bool {
+    let has_other_role =
+        layout.roles().any(|(role, name)| name == column.name && !role.is_time() && role != Role::Id);
+    may_hold_times(column) && !has_other_role
+}
+
+/// The time of a row's last run, if the row is rescheduled after each.
+pub(in crate::queue) fn last_run(shape: &Shape) -> Option<&Column> {
+    const RUN: &str =
+        "run ran execut succe finish complet done process fetch sync poll check crawl refresh";
+    let is_of_run = |column: &&Column| {
+        may_hold_times(column)
+            && fits(&column.name, "^last ^latest ^prev")
+            && !fits(&column.name, "fail error")
+    };
+    let found = shape
+        .columns
+        .iter()
+        .filter(is_of_run)
+        .filter_map(|column| Some((place(&column.name, RUN)?, column)));
+    found.min_by_key(|(place, _)| *place).map(|(_, column)| column)
+}
+
+/// The columns that count a row's failures. A count of all its runs isn't among them.
+pub(in crate::queue) fn failure_counts<'a>(shape: &'a Shape, layout: &Layout) -> Vec<&'a Column> {
+    let counts_failures = |column: &&Column| {
+        let is_named = fits(&column.name, "fail error") && !fits(&column.name, "code status max limit id$");
+        let is_attempts = layout.is(&column.name, &[Role::Attempts]) && !fits(&column.name, "runcount");
+        column.kind == Kind::Integer && !may_hold_times_in(layout, column) && (is_named || is_attempts)
+    };
+    shape.columns.iter().filter(counts_failures).collect()
 }
 
 /// For a text, whose values decide.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tokio_postgres::Row;
 
 use super::memory::Memory;
-use super::names::{may_hold_times, may_take_rows_out, records_change};
+use super::names::{may_hold_times_in, may_take_rows_out, records_change};
 use super::state_table::read_names;
 use crate::model::Trouble;
 use crate::postgres::{Error, Fields, Session};
@@ -142,7 +142,7 @@ impl<'a> Wanted<'a> {
             layout.roles().any(|(role, name)| name == column.name && wanted(role))
         };
         let is_time = |c: &&Column| {
-            may_hold_times(c)
+            may_hold_times_in(layout, c)
                 || (c.kind.is_number() || c.kind == Kind::Date) && has_role(c, &|role: Role| role.is_time())
         };
         let mut times: Vec<&Column> = shape.columns.iter().filter(is_time).collect();

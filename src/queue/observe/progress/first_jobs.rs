@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tokio_postgres::Row;
 
 use crate::model::JobState;
 use crate::postgres::{Error, Session, clean_column, column};
@@ -18,6 +19,36 @@ pub(crate) struct FirstJob {
     pub named_queue: String,
     pub due: DateTime<Utc>,
     pub attempts: Option<i64>,
+    pub last_run: Option<LastRun>,
+}
+
+/// What a row that's rescheduled after each run says about the last one.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct LastRun {
+    /// A hash of its time.
+    pub time: i64,
+    /// `None` if the table doesn't count them.
+    pub failures: Option<i64>,
+    /// A hash of the row's error.
+    pub error: Option<i64>,
+}
+
+impl LastRun {
+    fn of(row: &Row) -> Result<Option<Self>, Error> {
+        Ok(match column::<Option<Vec<Option<i64>>>>(row, "last_run")?.as_deref() {
+            Some(&[Some(time), failures, error]) => Some(Self { time, failures, error }),
+            _ => None,
+        })
+    }
+
+    /// Whether the row has run since `earlier`, and didn't fail.
+    pub(crate) fn is_success_after(self, earlier: Self) -> bool {
+        // An application may never clear an error. Only a count tells that from the same error once more.
+        let is_error_old = self.error == earlier.error && self.failures.is_some();
+        self.time != earlier.time
+            && self.failures <= earlier.failures
+            && (self.error.is_none() || is_error_old)
+    }
 }
 
 #[derive(Default)]
@@ -34,6 +65,7 @@ pub(crate) struct FoundJob {
     /// `None` if the profile has no name for it.
     pub state: Option<JobState>,
     pub attempts: Option<i64>,
+    pub last_run: Option<LastRun>,
 }
 
 impl Queue {
@@ -55,7 +87,13 @@ impl Queue {
             let Some(id) = column(&row, "id")? else { return Ok(None) };
             let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };
             let named_queue = clean_column(&row, "named_queue")?.unwrap_or_default();
-            line.jobs.push(FirstJob { id, named_queue, due, attempts: column(&row, "attempts")? });
+            line.jobs.push(FirstJob {
+                id,
+                named_queue,
+                due,
+                attempts: column(&row, "attempts")?,
+                last_run: LastRun::of(&row)?,
+            });
             line.has_put_off_job = column(&row, "has_put_off_job")?;
             line.took = Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default();
         }
@@ -81,7 +119,10 @@ impl Queue {
         for row in sql.rows(session, &[WANTED_IDS.is(&ids)]).await? {
             let word: Option<&str> = column(&row, "state")?;
             let state = JobState::ALL.into_iter().find(|state| Some(state.word()) == word);
-            found.insert(column(&row, "id")?, FoundJob { state, attempts: column(&row, "attempts")? });
+            found.insert(
+                column(&row, "id")?,
+                FoundJob { state, attempts: column(&row, "attempts")?, last_run: LastRun::of(&row)? },
+            );
         }
         Ok(found)
     }

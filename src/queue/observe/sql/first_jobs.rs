@@ -44,7 +44,7 @@ impl LibraryBuilder<'_> {
             };
             let since = if is_undated { due.clone() } else { self.waits_since(source) };
             let attempts = Self::whole(self.l.job.attempts.as_ref());
-            let select = format!("select {}, {since}, {attempts}, {named_queue} from {}", self.id(), self.rows(source));
+            let select = format!("select {}, {since}, {attempts}, {named_queue}, {} from {}", self.id(), self.last_run(), self.rows(source));
             let mark = format!("{now} - make_interval(secs => date_part('epoch', now()) - {MARK})");
             let limit = if self.has_moving_due_times() { UNORDERED_JOBS.to_string() } else { LIMIT.to_string() };
             if is_undated || !self.may_begin_with_zero_times(source) {
@@ -54,7 +54,7 @@ impl LibraryBuilder<'_> {
             format!(
                 "({select}\n   and {due} >= greatest({mark}, {FIRST_DUE_TIME}) order by {order} limit {limit})\n  union all\n  \
                  (select * from ({select}\n   and {due} < {FIRST_DUE_TIME} order by {order} limit {UNORDERED_JOBS}) \
-                 z(id, due, attempts, named_queue)\n   \
+                 z(id, due, attempts, named_queue, last_run)\n   \
                  where z.due >= {mark})"
             )
         });
@@ -67,6 +67,10 @@ impl LibraryBuilder<'_> {
             sources
         );
         Some(Statement::new(&sql))
+    }
+
+    fn last_run(&self) -> &str {
+        self.l.job.last_run.as_deref().unwrap_or("null::int8[]")
     }
 
     /// The state of each job whose id is in the array `ids`. A job that's gone has no row.
@@ -85,7 +89,7 @@ impl LibraryBuilder<'_> {
                     let rows = self.rows(source);
                     let by_id = self.by_id_in(source, ID);
                     lookups.push(format!(
-                        "(select '{word}'::text, {attempts} from {rows} and {by_id} limit 1)"
+                        "(select '{word}'::text, {attempts}, null::int8[] from {rows} and {by_id} limit 1)"
                     ));
                 }
             }
@@ -105,7 +109,10 @@ impl LibraryBuilder<'_> {
                     "case {when} then '{cancelled}'{cases} end,\n     case {when} then null else {attempts} end"
                 );
             }
-            lookups.push(format!("(select {columns}\n   from {table} t where {by_id} limit 1)"));
+            lookups.push(format!(
+                "(select {columns}, {}\n   from {table} t where {by_id} limit 1)",
+                self.last_run()
+            ));
         }
         Statement::new(&fill!(
             "activity/followed_jobs.sql",

@@ -147,7 +147,10 @@ impl Reader for Visitor<'_> {
         }
         let has_new_guess = Box::pin(self.guesses.follow(session, catalog, &self.setup, &samples)).await?;
         let waits = samples.iter().any(has_waiting);
-        let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits || has_new_guess;
+        let is_undecided =
+            self.passes.number == 1 && samples.iter().any(|it| it.evidence.old_snapshot.is_unread());
+        let looks_again =
+            !std::mem::replace(&mut self.had_waiting, waits) && waits || has_new_guess || is_undecided;
         let left_out = self.left_out.clone();
         let server = catalog.known.server.clone();
         Ok(Some(Visit { server, samples, left_out, looks_again }))

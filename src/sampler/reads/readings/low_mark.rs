@@ -203,6 +203,11 @@ impl LowMark {
         self.dead_rows != DeadRows::Few && self.blocker.is_due()
     }
 
+    /// Whether dead rows were found, and nobody has asked yet what keeps them.
+    pub(in crate::sampler) fn awaits_blocker(&self) -> bool {
+        self.needs_blockers() && self.blocker.value().is_none()
+    }
+
     /// Stores the oldest VACUUM blocker. If it's no longer the previous blocker, the next pass is a full read.
     pub(in crate::sampler) fn set_blocker(&mut self, oldest: Option<&VacuumBlocker>) {
         let is_same = |blocker: &VacuumBlocker| {

@@ -4,6 +4,7 @@ mod copied_schemas;
 mod doctor;
 mod doctor_decay;
 mod doctor_fixes;
+mod doctor_paging;
 mod doctor_queues;
 mod drain_rights;
 mod hosted;

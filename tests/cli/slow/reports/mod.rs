@@ -2,6 +2,7 @@
 
 mod choosing_queues;
 mod failing_outbox;
+mod found_tables;
 mod hand_over;
 pub(super) mod migrated_tables;
 mod partner_tables;

@@ -190,14 +190,9 @@ async fn a_read_only_dashboard_asks_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn beside_known_queues_a_table_is_offered_and_opened_on_request() {
+async fn beside_known_queues_a_table_is_opened_last() {
     let scene = Scene::new(migrated().await, OUTBOX).await;
-    let mut screen = scene.screen();
-    assert!(!screen.wait_for("another table looks like a queue").contains("guessed"));
-    screen.press("e");
-    screen.wait("the offer", |text| text.contains("▶") && text.contains("watch it"));
-    screen.press("\r");
-    screen.wait_for(" of 3");
+    assert!(!scene.screen().wait_for("jobs  queue 1 of 3").contains("watching only"));
 }
 
 /// No job is running or has failed, so no row shows the words for that.

@@ -49,14 +49,30 @@ async fn a_guessed_queue_is_never_changed() {
 }
 
 #[tokio::test]
-async fn beside_a_known_queue_a_guess_is_only_mentioned() {
+async fn a_guess_comes_after_the_known_queues() {
     let own = Own { db: migrated().await };
     own.execute(MAILS).await;
     let names: Vec<_> = own.queues(&[]).iter().map(|queue| queue["queue"].clone()).collect();
-    assert_eq!(names, ["jobs", "outbox"]);
-    let said = own.run(&["status"]).err;
-    assert!(said.contains("public.mail_queue looks like a queue, too"), "{said}");
-    assert_eq!(counts(&own.queue(&["--table", "public.mail_queue"])), "7 3 2 4");
+    assert_eq!(names, ["jobs", "outbox", "mail_queue"]);
+}
+
+#[tokio::test]
+async fn a_count_is_no_time_although_it_ends_in_ts() {
+    for count in ["attempts", "failed_attempts", "retry_attempts", "processing_attempts"] {
+        let own = Own::new(&format!(
+            "create table tasks (id bigserial primary key, payload jsonb, {count} int not null default 0, lock_version int not null default 0,
+               created_ts bigint not null, processed_at timestamptz);
+             insert into tasks (created_ts) values (extract(epoch from now()))"
+        ))
+        .await;
+        let profile = own.ok(&["profile", "suggest", "tasks"]);
+        let named =
+            Vec::from_iter(profile.lines().filter(|line| {
+                line.contains(&format!("\"{count}\"")) || line.contains("\"lock_version\"")
+            }));
+        assert_eq!(named, [format!("attempts = \"{count}\"")], "{profile}");
+        assert!(profile.contains("created_at = \"created_ts\""), "{profile}");
+    }
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@ mod chosen_names;
 mod culprits;
 mod failure_levels;
 mod missed_reads;
+mod one_look;
 mod proof;
 mod recovery;
 mod row_locks;

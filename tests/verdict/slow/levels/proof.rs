@@ -253,3 +253,25 @@ async fn jobs_that_wait_in_a_pause_are_not_done() {
     let of_paused_queue = own.run(&["status", "--queue", "held"]);
     assert_eq!((of_paused_queue.code, of_paused_queue.err.as_str()), (0, ""));
 }
+
+const FEEDS: &str = "
+create table tasks (id bigserial primary key, payload jsonb, next_run_at timestamptz, running_since timestamptz, last_run_at timestamptz,
+  last_error text, consecutive_failures int not null default 0, created_at timestamptz default now() - interval '9 days');
+insert into tasks (next_run_at, last_run_at) select now() - interval '2 min', now() - interval '1 hour' from generate_series(1, 5);";
+
+#[tokio::test]
+async fn a_new_due_time_is_work_only_after_a_run_that_did_not_fail() {
+    let own = Own::new(FEEDS).await;
+    assert!(own.ok(&["profile", "suggest", "tasks"]).contains("locked_at = \"running_since\""));
+    let mut sampler = watch_tasks(&own).await;
+    for (id, change, is_work) in [
+        (1, "payload = null", false),
+        (2, "last_run_at = now(), last_error = 'timeout'", false),
+        (3, "last_run_at = now(), consecutive_failures = 1", false),
+        (4, "last_run_at = now()", true),
+    ] {
+        let change = format!("update tasks set next_run_at = now() + '1 hour', {change} where id = {id}");
+        let pace = after(&own, &mut sampler, &change).await.activity.pace.unwrap();
+        assert_eq!(pace.last_progress.is_some() && pace.only_restarts_since.is_none(), is_work, "{change}");
+    }
+}

@@ -56,6 +56,25 @@ async fn a_named_queue_that_is_dropped_stays_a_problem() {
 }
 
 #[tokio::test]
+async fn a_library_is_missed_while_its_schema_exists_unless_each_queue_has_a_table() {
+    let db = database_of("pgmq").await;
+    migrate_in(&db).await;
+    let client = db.connect().await;
+    sql(&client, "create table pgmq.q_spare (like pgmq.q_orders including all); create table pgmq.a_spare (like pgmq.a_orders)").await;
+    sql(&client, &format!("create schema shop; set search_path = shop; {}", fixture("river"))).await;
+    let exporter = Exporter::start(db.conninfo(), &[]);
+    exporter.until("the queues", |page| has_queue(page, "river") && has_queue(page, "pgmq:spare")).await;
+    sql(&client, "alter table river_job rename to away; drop table pgmq.q_spare").await;
+    exporter
+        .until("river is missing", |page| is_missing(page, "river") && !has_queue(page, "pgmq:spare"))
+        .await;
+    sql(&client, "alter table away rename to river_job").await;
+    exporter.until("river is back", |page| has_queue(page, "river") && !is_missing(page, "river")).await;
+    sql(&client, "drop schema shop cascade").await;
+    exporter.until("river is gone", |page| has_queue(page, "jobs") && !has_queue(page, "river")).await;
+}
+
+#[tokio::test]
 async fn the_dashboard_follows_a_queue_that_a_second_schema_renames() {
     let db = database_of("river").await;
     let client = db.connect().await;
