@@ -18,6 +18,7 @@ const LARGEST_BATCH: usize = 1_000;
 /// The most that the saved values of a batch may take. They must cross a slow link within a statement's time limit.
 const MOST_BYTES: usize = 1 << 20;
 /// How often a give-up looks for a few jobs that weren't as shown. A relay that retries a job has it much of the time.
+/// For more than a batch, it looks twice.
 const LOOKS: u32 = 4;
 const BETWEEN_LOOKS: Duration = Duration::from_millis(150);
 /// A batch that takes the server less than this doubles the next one. One that takes twice as long halves it.
@@ -128,8 +129,8 @@ impl Batches<'_> {
                 sleep(BETWEEN_LOOKS).await;
             }
             looks += 1;
-            let again =
-                Pass { change, aim: Aim::FailedAgain, is_last: looks == LOOKS || missed.len() > BATCH };
+            let is_last = looks == LOOKS || looks > 1 && missed.len() > BATCH;
+            let again = Pass { change, aim: Aim::FailedAgain, is_last };
             missed = Box::pin(self.pass(again, &mut writer, &missed, tally, &mut after_batch)).await;
         }
     }
