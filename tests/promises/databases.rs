@@ -144,20 +144,20 @@ async fn a_saved_profile_keeps_its_order_and_what_a_retry_writes() {
 async fn a_profile_saved_in_the_dashboard_opens_its_table() {
     let saved = open_saved_profile("7fc8fe51").await;
     // pgwake refuses these commands for a guessed table.
-    for command in
-        ["job release 5 --yes", "job retry 2 --yes", "work --queue email_tasks --until-empty -- true"]
-    {
-        succeed(&saved.db, &format!("--config {} {command}", saved.config));
-    }
+    succeed(&saved.db, &format!("--config {} job release 5 --yes", saved.config));
+    saved.retry_keeping_attempts();
+    succeed(
+        &saved.db,
+        &format!("--config {} work --queue email_tasks --until-empty -- true", saved.config),
+    );
     assert_eq!(sent_mails(&saved.db.connect().await).await, [1, 2, 3, 5, 6, 9, 10]);
 }
 
 #[tokio::test]
 async fn the_dashboards_worker_drains_the_table_of_a_saved_profile() {
     let saved = open_saved_profile("17509d3e").await;
-    for command in ["job release 5 --live --yes", "job retry 2 --yes"] {
-        succeed(&saved.db, &format!("--config {} {command}", saved.config));
-    }
+    succeed(&saved.db, &format!("--config {} job release 5 --live --yes", saved.config));
+    saved.retry_keeping_attempts();
     let settings = std::fs::read_to_string(&saved.config).unwrap();
     std::fs::write(&saved.config, settings + "[worker]\ncommand = ['true']\n").unwrap();
     let mut screen = Screen::start(&[saved.db.conninfo(), "--config", &saved.config], &[], (140, 42));
@@ -180,6 +180,26 @@ struct SavedProfile {
     db: Db,
     config: String,
     _folder: tempfile::TempDir,
+}
+
+impl SavedProfile {
+    /// Its retry leaves a job without an attempt, so that's refused until the profile says that it's intended.
+    fn retry_keeping_attempts(&self) {
+        const SETTING: &str = r#"intended = ["attempts"]"#;
+        let retry = || {
+            run(
+                &["job", "retry", "2", "--yes", "--config", &self.config, "-d", self.db.conninfo()],
+                &[],
+                "",
+            )
+        };
+        let refused = retry();
+        assert!(refused.code == 1 && refused.err.contains(SETTING), "{refused:?}");
+        let profile = std::path::Path::new(&self.config).with_file_name("profiles/email_tasks.toml");
+        std::fs::write(&profile, format!("{SETTING}\n{}", std::fs::read_to_string(&profile).unwrap()))
+            .unwrap();
+        assert_eq!(retry().code, 0);
+    }
 }
 
 async fn open_saved_profile(commit: &str) -> SavedProfile {
