@@ -52,25 +52,28 @@ async fn invalid_json_reports_its_line_and_the_jobs_already_added() {
 }
 
 #[tokio::test]
-async fn a_rejected_batch_reports_its_lines_and_adds_none_of_them() {
+async fn a_line_that_the_server_refuses_is_named_and_the_lines_before_it_are_added() {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, "alter table pgwake.jobs add constraint no_13 check (payload <> '1013')").await;
     let lines: String = (1..=2000).map(|n| format!("{n}\n")).collect();
     let ran = run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &lines);
-    let added = number(&client, "select count(*) from pgwake.jobs").await;
-    assert!((13..1013).contains(&added), "{added} jobs: only the batch with line 1013 is rejected");
-    failed(&ran, &format!("lines {} to ", added + 1));
-    failed(&ran, "no_13");
-    failed(&ran, &format!("nothing was added; {added} jobs from earlier lines were added"));
+    for text in ["standard input, line 1013: ", "no_13", "; 1012 jobs from earlier lines were added"] {
+        failed(&ran, text);
+    }
+    assert_eq!(number(&client, "select count(*) from pgwake.jobs").await, 1012);
+    let ran = run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], "1\n\n2\n\"\\ud83d\"\n3\n");
+    failed(&ran, "standard input, line 4: ");
+    assert_eq!(number(&client, "select count(*) from pgwake.jobs").await, 1014);
     let ran = run(&["enqueue", "mail", "1013", "-d", db.conninfo()], &[], "");
     failed(&ran, "nothing was added");
 }
 
 /// It ends when the test drops its input.
-fn start_reader(db: &Db) -> Child {
+fn start_reader(db: &Db, options: &[&str]) -> Child {
     Command::new(env!("CARGO_BIN_EXE_pgwake"))
         .args(["enqueue", "mail", "-", "-d", db.conninfo()])
+        .args(options)
         .env_clear()
         .env("HOME", program::home())
         .stdin(Stdio::piped())
@@ -84,7 +87,7 @@ fn start_reader(db: &Db) -> Child {
 async fn an_open_pipe_loses_no_line_at_a_pause_or_a_signal() {
     let db = migrated().await;
     let (client, locker) = (db.connect().await, db.connect().await);
-    let mut reader = start_reader(&db);
+    let mut reader = start_reader(&db, &[]);
     let mut input = reader.stdin.take().unwrap();
     input.write_all(b"1\n2\n3").unwrap();
     let jobs = "select count(*) from pgwake.jobs";
@@ -109,6 +112,35 @@ async fn an_open_pipe_loses_no_line_at_a_pause_or_a_signal() {
     assert!(String::from_utf8_lossy(&ended.stderr).contains("after line 5"), "{ended:?}");
     let payloads = "select string_agg(payload::text, ' ' order by id) from pgwake.jobs";
     assert_eq!(ask(&client, payloads).await.unwrap(), "1 2 33 4 5", "the last line may be cut");
+}
+
+#[tokio::test]
+async fn an_open_pipe_outlives_its_session_and_delays_each_line_from_when_it_came() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    let mut reader = start_reader(&db, &["--in", "1h"]);
+    let mut input = reader.stdin.take().unwrap();
+    let wait_for = async |query: &str| {
+        wait_until(query, DEADLINE, async || (number(&client, query).await == 1).then_some(())).await;
+    };
+    let session =
+        "from pg_stat_activity where datname = current_database() and application_name like 'pgwake%'
+                   and pid <> pg_backend_pid()";
+    input.write_all(b"1\n").unwrap();
+    wait_for("select count(*) from pgwake.jobs").await;
+    let pid = number(&client, &format!("select max(pid)::int8 {session}")).await;
+    sql(&client, &format!("select pg_terminate_backend({pid})")).await;
+    wait_for(&format!("select count(*) {session} and pid <> {pid}")).await;
+
+    let written = ask(&client, "select clock_timestamp()::text").await.unwrap();
+    input.write_all(b"2\n").unwrap();
+    drop(input);
+    let ended = reader.wait_with_output().unwrap();
+    assert_eq!((ended.status.code(), &ended.stdout[..]), (Some(0), &b"2 jobs added\n"[..]), "{ended:?}");
+    let in_time = format!(
+        "select count(*) from pgwake.jobs where run_at - interval '1h' between '{written}' and now()"
+    );
+    assert_eq!(number(&client, &in_time).await, 1);
 }
 
 #[tokio::test]
