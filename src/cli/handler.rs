@@ -12,6 +12,7 @@ use super::{Connect, Failure};
 use crate::config::{HandlerKind, Handling, WorkerSettings};
 use crate::model::FoundHandler;
 use crate::queue;
+use crate::text::error::hide_secrets;
 use crate::text::{clean, fit, width};
 use crate::worker::{AnyHandler, Exec, ExecError, HandlerError, Practice};
 
@@ -156,7 +157,7 @@ impl JobHandler {
             let name = format!("{queue}: job {}", clean(&id));
             let attempt = attempts.map(|(n, most)| format!(" (attempt {n} of {most})")).unwrap_or_default();
             let what = if error.is_later() { "postponed".to_owned() } else { format!("failed{attempt}") };
-            let why = clean(&error.to_string());
+            let why = clean(&hide_secrets(&error.to_string()));
             let why = fit(&why, width(&why).min(MAX_ERROR_WIDTH));
             log.log(format!("{name} {what}: {why}"));
         }

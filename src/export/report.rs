@@ -12,7 +12,8 @@ use crate::diagnosis::Diagnosis;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, Level, Problem, Stage, Watch, is_server_wide};
 use crate::model::{Audited, Reading, Roster, Sample, Server};
-use crate::text::{age, count, counted, rate, without_credentials};
+use crate::text::error::hide_secrets;
+use crate::text::{age, count, counted, rate};
 
 /// Queues in trouble that get a section.
 const QUEUES: usize = 8;
@@ -57,7 +58,7 @@ pub(crate) struct Entry {
 
 /// Text from the database, as a code span, so that no chat takes it for a link, a mention or markup.
 pub(super) fn quoted(text: &str) -> String {
-    format!("`{}`", without_credentials(text).replace('`', "'").replace('\n', " "))
+    format!("`{}`", hide_secrets(text).replace('`', "'").replace('\n', " "))
 }
 
 impl Report<'_> {

@@ -4,7 +4,6 @@
 
 mod apart;
 mod clean;
-mod credentials;
 mod encoding;
 pub(crate) mod error;
 mod format;
@@ -17,7 +16,6 @@ mod width;
 
 pub(crate) use apart::fit_apart;
 pub use clean::{clean, clean_block};
-pub(crate) use credentials::without_credentials;
 pub(crate) use encoding::{Decoded, decoded};
 pub(crate) use format::at_most_ago;
 pub use format::{age, ago, attempts, bytes_count, count, counted, millis, percent, rate};

@@ -27,6 +27,7 @@ use super::reporting::heartbeat::{Heartbeat, read_paused};
 use super::reporting::stats::Pace;
 use super::row_lock::Interruption;
 use super::running::handler::{AnyHandler, HandlerError};
+use super::running::passwords::{PASSWORDS, Passwords};
 use super::running::trial::Trial;
 use super::served_queue::ServedQueue;
 use super::sessions::{Answer, Outcome, Sessions, stop_patience};
@@ -58,6 +59,7 @@ pub(super) struct HandlerResult {
 pub(super) struct Run {
     pub(super) setup: Setup,
     pub(super) handler: Arc<dyn AnyHandler>,
+    pub(super) passwords: Passwords,
     pub(super) sink: Arc<dyn MessageSink>,
     pub(super) stop: watch::Receiver<bool>,
     pub(super) sessions: Sessions,
@@ -117,6 +119,7 @@ impl Run {
         };
         Self {
             sessions: Sessions::new(&setup, session, super::table_words(&queues)),
+            passwords: Passwords::of(&setup.conninfo),
             setup,
             handler,
             sink,
@@ -163,7 +166,8 @@ impl Run {
         {
             let queues: Vec<&Queue> = self.served.iter().map(|served| &served.queue).collect();
             let session = self.sessions.any().map(|(_, session)| session);
-            let report = trial.report(&queues, session.as_deref(), &summary).await;
+            let report = trial.report(&queues, session.as_deref(), &summary);
+            let report = PASSWORDS.scope(self.passwords.clone(), report).await;
             self.sink.emit(Message::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;

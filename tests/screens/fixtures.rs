@@ -272,6 +272,7 @@ pub fn job_4700(second: u64, payload: bool) -> JobDetail {
     let at = server_time(second);
     let row = jobs_of_mail(second).jobs.value().unwrap()[0].clone();
     let facts = JobFacts {
+        stored_error: None,
         held_back: None,
         unseen: Vec::new(),
         headline: None,
@@ -316,6 +317,7 @@ pub fn detail_of(id: &str, second: u64) -> JobDetail {
     let row = list.jobs.value().unwrap().iter().find(|j| j.id == id).expect("a job").clone();
     let failed = row.state == Some(JobState::Failed);
     let facts = JobFacts {
+        stored_error: None,
         held_back: None,
         unseen: Vec::new(),
         headline: None,

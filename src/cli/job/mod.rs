@@ -32,7 +32,7 @@ pub struct JobArgs {
     /// List every type that the table remembers, with its last success, and the recurring jobs.
     #[arg(long, conflicts_with = "payload")]
     pub types: bool,
-    /// Also print the start of the payload.
+    /// Also print the start of the payload, and one job's error with its secrets.
     #[arg(long)]
     pub payload: bool,
     /// Print JSON: an array with an entry for each queue that has such a job. With --list, one for each job.

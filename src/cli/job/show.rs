@@ -137,8 +137,8 @@ pub(super) async fn show(
         let live = if fix.warning.is_some() { " --live" } else { "" };
         let options = hints::same_queue(connect, setup.conninfo.settings(), &detail.queue);
         fix.command = why.command(&job.row.id, &format!("{live}{options}"));
-        values.push(as_json(&detail, &job, &why, &fix));
-        texts.push(as_text(&detail, &job, &why, &fix));
+        values.push(as_json(&detail, &job, &why, &fix, with_payload));
+        texts.push(as_text(&detail, &job, &why, &fix, with_payload));
     }
     if texts.is_empty() && unread.is_empty() {
         return Ok(Box::pin(describe_absence(&reader, wanted, &lookup.lacks)).await);
@@ -182,7 +182,7 @@ async fn describe_absence(reader: &SlowSampler, wanted: &str, lacks: &str) -> Sh
 }
 
 /// Formats a job: first the reason for its state, then its history.
-fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> String {
+fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix, with_payload: bool) -> String {
     let state = job.row.state.map_or(job.status.as_str(), |state| state.word());
     let (queue, name) = (&detail.queue, job_name(&job.row.id, &job.row.job_type));
     let said = why.beside_error(job);
@@ -197,8 +197,11 @@ fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> String {
     for (name, value) in history(job, detail, clock) {
         text += &format!("  {name:<9} {value}\n");
     }
-    if let Some(error) = said.error {
+    if let Some(error) = job.unhidden_error().filter(|_| with_payload).or(said.error) {
         text += &format!("  error\n    {}\n", error.replace('\n', "\n    "));
+    }
+    if job.unhidden_error().is_some() && !with_payload {
+        text += "  hidden    what may be a secret in the error, --payload prints it\n";
     }
     text + &match (&job.payload.text, job.payload.stored) {
         (Some(payload), _) => format!("  payload\n    {}\n", payload.replace('\n', "\n    ")),
@@ -207,7 +210,13 @@ fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> String {
     }
 }
 
-fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> serde_json::Value {
+fn as_json(
+    detail: &JobDetail,
+    job: &JobFacts,
+    why: &Why,
+    fix: &Fix,
+    with_payload: bool,
+) -> serde_json::Value {
     json!({
         "queue": detail.queue,
         "id": job.row.id,
@@ -228,7 +237,7 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> serde_js
         "ended": job.finished,
         "ran_s": job.ran().map(|time| time.as_seconds_f64()),
         "lease_expires": job.expires,
-        "error": job.error,
+        "error": job.unhidden_error().filter(|_| with_payload).or(job.error.as_deref()),
         "error_headline": job.last_error(),
         "attempt_log": job.log.value().map(|log| &log.attempts),
         "attempt_log_is_cut": job.log.value().map(|log| log.more),

@@ -434,6 +434,9 @@ pub struct JobFacts {
     pub expires: Option<DateTime<Utc>>,
     /// Last error, with line breaks.
     pub error: Option<String>,
+    /// Only if `error` hides something. It's shown with the payload, and never written to a recording.
+    #[serde(skip)]
+    pub stored_error: Option<String>,
     /// The exception and its message, in one line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headline: Option<String>,
@@ -464,6 +467,9 @@ pub struct JobLog {
     pub attempts: Vec<PastAttempt>,
     /// Whether there are older attempts than were read.
     pub more: bool,
+    /// That of the newest attempt, as in [`JobFacts::stored_error`].
+    #[serde(skip)]
+    pub stored_error: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -501,6 +507,15 @@ impl JobFacts {
     pub(crate) fn last_error(&self) -> Option<&str> {
         let own = self.headline.as_deref().or_else(|| self.error.as_ref()?.lines().next());
         own.or_else(|| self.log.value()?.attempts.first()?.error.as_deref())
+    }
+
+    /// The last error with its secrets. `None` if nothing in it is hidden.
+    pub(crate) fn unhidden_error(&self) -> Option<&str> {
+        if self.error.is_some() {
+            self.stored_error.as_deref()
+        } else {
+            self.log.value()?.stored_error.as_deref()
+        }
     }
 
     /// The error of one of its attempts, unless the job's own error says the same.

@@ -333,6 +333,16 @@ impl Conninfo {
         self.listen.is_some()
     }
 
+    /// Every password that a session may log in with, also one that the password file has got since the start.
+    pub(crate) fn passwords(&self) -> Vec<String> {
+        let mut passwords = self.listen.as_ref().map(|listen| listen.passwords()).unwrap_or_default();
+        for endpoint in self.hosts.iter().chain(&self.with_current_credentials().hosts) {
+            passwords.extend(endpoint.password.as_ref().map(|secret| secret.reveal().to_owned()));
+        }
+        passwords.dedup();
+        passwords
+    }
+
     /// Whether no host has a password.
     pub(crate) fn is_without_password(&self) -> bool {
         self.hosts.iter().all(|endpoint| endpoint.password.is_none())

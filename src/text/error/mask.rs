@@ -2,6 +2,7 @@
 
 use super::codes::{is_class, is_code, is_mail_status, is_unit};
 use super::quotes::{quoted, tells_errors_apart};
+use super::secrets::is_variable_of_secret;
 
 const DATE_WORDS: &[&str] = &[
     "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul",
@@ -71,7 +72,9 @@ impl<'a> Masker<'a> {
         let is_in_word = before.ends_with(is_word) && !is_string_prefix(before);
         if let Some(text) = quoted(rest).filter(|_| !is_in_word) {
             // What is kept is read like the rest of the line, so that ids in it are masked.
-            match tells_errors_apart(before, text, self.after(text.len() + 2)) {
+            match is_variable_of_secret(text)
+                || tells_errors_apart(before, text, self.after(text.len() + 2))
+            {
                 true => self.keep_quoted(text.len()),
                 false => self.hide(text.len() + 2),
             }
@@ -133,7 +136,7 @@ impl<'a> Masker<'a> {
     fn is_value(&self, word: &str) -> bool {
         let after = self.after(word.len());
         if word.contains(char::is_numeric) {
-            return !is_code(self.before(), word, after);
+            return !is_code(self.before(), word, after) && !is_variable_of_secret(word);
         }
         let next = leading(after.trim_start_matches([' ', ',']), is_word);
         let is_date = DATE_WORDS.contains(&word)

@@ -2,7 +2,7 @@
 //! Frames don't count, so a deployment that moves a line doesn't start a new cause.
 //!
 //! Every function takes an error as it's stored, or an excerpt in which [`GAP`] stands for what was left out.
-//! None returns a secret, so every error that's shown, logged or recorded passes through here.
+//! None but [`as_stored`] returns a secret, so every error that's shown, logged or recorded passes through here.
 
 mod codes;
 mod json;
@@ -13,11 +13,11 @@ mod secrets;
 mod tests;
 mod trace;
 
-pub(crate) use secrets::hide_secrets;
+pub(crate) use secrets::{hide_secrets, hide_sure_secrets};
 pub(crate) use trace::{GAP, INNER_MARKS, PYTHON_CHAIN, PYTHON_FRAME};
 
 use super::clean::{clean, clean_block};
-use secrets::hide_in_excerpt;
+use secrets::{hide_in_cause, hide_in_excerpt};
 use trace::Headline;
 
 /// Longest cause, in characters. It's shorter than what `clean` keeps, so a cause can be copied from the output.
@@ -27,7 +27,7 @@ const CAUSED_BY: &str = ", caused by ";
 /// The name of the group that an error belongs to: its headline, with `*` for ids, times and other values that vary.
 /// Two jobs have the same cause exactly if this text is the same.
 pub(crate) fn cause_of(error: &str) -> String {
-    by_hand(join(&read(error), mask::without_values))
+    by_hand(join(&read(error), |line| mask::without_values(&one_line(&hide_in_cause(line)))))
 }
 
 /// Puts words for the masked name of the person who gave a job up.
@@ -43,7 +43,7 @@ pub(crate) fn has_cause(error: &str, named: &str) -> bool {
 
 /// The exception and its message, on one line.
 pub(crate) fn headline(error: &str) -> String {
-    join(&read(error), str::to_owned)
+    join(&read(error), |line| one_line(&hide_in_excerpt(line)))
 }
 
 /// One line for a list: the headline, or the start of the error if it begins with that.
@@ -55,6 +55,11 @@ pub(crate) fn summary(error: &str) -> String {
 /// The error with its line breaks, safe to show.
 pub(crate) fn in_full(error: &str) -> String {
     clean_block(&hide_in_excerpt(&error.replace("\r\n", "\n")))
+}
+
+/// The error with its secrets, for a person who may read the payload. `None` if [`in_full`] hides nothing.
+pub(crate) fn as_stored(error: &str) -> Option<String> {
+    Some(clean_block(&error.replace("\r\n", "\n"))).filter(|stored| *stored != in_full(error))
 }
 
 /// Names the most common cause among errors. If its errors all have one headline, nothing is masked.
@@ -71,8 +76,7 @@ fn read(error: &str) -> Headline {
     json::headline(error).unwrap_or_else(|| trace::headline(error))
 }
 
-fn join(headline: &Headline, change: fn(&str) -> String) -> String {
-    let finish = |line: &str| change(&one_line(&hide_in_excerpt(line)));
+fn join(headline: &Headline, finish: fn(&str) -> String) -> String {
     let outer = finish(&headline.outer);
     // JavaScript's plain `Error` adds nothing to the same message.
     let is_new = |inner: &String| !outer.contains(inner.strip_prefix("Error: ").unwrap_or(inner));

@@ -231,7 +231,8 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
         ("started", clock(facts.and_then(|facts| facts.started))),
         ("ended", clock(facts.and_then(|facts| facts.finished))),
     ]);
-    match (facts.and_then(|facts| facts.error.as_ref()), &job.error) {
+    let unhidden = facts.filter(|_| ui.app.shows_payloads()).and_then(|facts| facts.unhidden_error());
+    match (unhidden.or_else(|| facts?.error.as_deref()), &job.error) {
         (Some(whole), _) => {
             page.heading("Last error");
             page.text(whole, Role::Text);

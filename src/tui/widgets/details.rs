@@ -55,7 +55,7 @@ fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: 
     for (name, value) in history(f, detail, |at| ui.clock(at)) {
         push_field(ui, rows, name, &value, Role::Text, cells);
     }
-    if let Some(error) = said.error {
+    if let Some(error) = f.unhidden_error().filter(|_| view.payload).or(said.error) {
         let name = if f.row.state == Some(JobState::Failed) { "error" } else { "last error" };
         push_field(ui, rows, name, error, Role::Warn, cells);
     }

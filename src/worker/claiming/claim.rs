@@ -12,6 +12,7 @@ use crate::worker::row_lock::{Taken, Watch, default_time_limit};
 use crate::worker::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use crate::worker::running::exec::GRACE;
 use crate::worker::running::output::TRIAL_OUTPUT;
+use crate::worker::running::passwords::PASSWORDS;
 use crate::worker::running::row_file::ROW;
 use crate::worker::served_queue::ServedQueue;
 use crate::worker::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
@@ -362,6 +363,7 @@ impl Run {
                     HandlerResult { key, job_type, result, took: began.elapsed() }
                 };
                 let run = GRACE.scope(grace, run);
+                let run = PASSWORDS.scope(self.passwords.clone(), run);
                 match &self.trial {
                     Some(trial) => tasks.spawn(TRIAL_OUTPUT.scope(trial.output.clone(), run)),
                     None => tasks.spawn(run),

@@ -43,7 +43,7 @@ impl Run {
             Ok((task, ended)) => {
                 self.pace.record(ended.took);
                 let result = match ended.result {
-                    Ok(result) => result,
+                    Ok(result) => result.map_err(|error| error.without_secrets(&self.passwords)),
                     Err(why) => return self.interrupted(&ended.key, why),
                 };
                 if let Err(error) = &result {
@@ -67,7 +67,8 @@ impl Run {
                 let task = error.id();
                 let Some(key) = self.inflight.find_by_task(task) else { return };
                 let text = error.try_into_panic().map_or("unknown".to_owned(), |panic| panic_text(&*panic));
-                let error = HandlerError::new(format!("the handler panicked: {text}"));
+                let error = HandlerError::new(format!("the handler panicked: {text}"))
+                    .without_secrets(&self.passwords);
                 self.inflight.set_handled(key, task, Err(error), now);
             }
         }

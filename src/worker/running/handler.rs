@@ -8,9 +8,10 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use tokio::time::sleep;
 
+use super::passwords::Passwords;
 use crate::queue::Job;
 
-/// The reason why a job was not done. Its text is stored as the last error of the job.
+/// The reason why a job was not done. Its text is stored as the last error of the job, without what's surely a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text}")]
 pub struct HandlerError {
@@ -52,6 +53,10 @@ impl HandlerError {
 
     pub(crate) fn stops_worker(&self) -> bool {
         self.kind == Kind::StopsWorker
+    }
+
+    pub(crate) fn without_secrets(self, passwords: &Passwords) -> Self {
+        Self { text: passwords.hide(&self.text), ..self }
     }
 
     /// Whether the job is deferred, so that the attempt doesn't count. Also true for an unknown job type.

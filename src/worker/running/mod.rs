@@ -4,6 +4,7 @@ pub(super) mod exec;
 mod group_members;
 pub(super) mod handler;
 pub(super) mod output;
+pub(super) mod passwords;
 mod process_group;
 pub(super) mod row_file;
 pub(super) mod trial;

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
+use super::passwords::PASSWORDS;
 use crate::text::clean_block;
-use crate::text::error::hide_secrets;
+use crate::text::error::hide_sure_secrets;
 
 /// Bytes that are stored and shown.
 const SHOWN: usize = 1900;
@@ -28,10 +29,13 @@ tokio::task_local! {
     pub(crate) static TRIAL_OUTPUT: Output;
 }
 
-/// The last [`SHOWN`] bytes, clean and without secrets.
+/// The last [`SHOWN`] bytes, clean and without what's surely a secret.
 pub(super) fn text_of(tail: &Tail) -> String {
     let bytes: Vec<u8> = tail.lock().iter().copied().collect();
-    let text = hide_secrets(&String::from_utf8_lossy(&bytes));
+    let text = String::from_utf8_lossy(&bytes);
+    let text = PASSWORDS
+        .try_with(|passwords| passwords.hide(&text))
+        .unwrap_or_else(|_| hide_sure_secrets(&text, &[]));
     // Cleaning cuts off the end of a long text, and its marks make a text longer.
     last_part(clean_block(last_part(&text)).trim()).to_owned()
 }

@@ -61,9 +61,9 @@ impl Trial {
         };
         let outcome = format!("Job {} of {} {what}.", clean(&job.id), queue.name());
         let mut report = FirstJob { outcome, is_done: summary.done > 0, ..FirstJob::default() };
-        report.stdout = text_of(&self.output.stdout);
+        report.stdout = hide_secrets(&text_of(&self.output.stdout));
         if report.is_done {
-            report.stderr = text_of(&self.output.stderr);
+            report.stderr = hide_secrets(&text_of(&self.output.stderr));
         }
         let after = match session {
             Some(session) => queue.row_excerpt(session, &job.id).await.ok(),

@@ -12,7 +12,7 @@ use crate::queue::observe::circumstances::evidence::read_lockers;
 use crate::queue::statement::parameters::{DUE_BEFORE, JOB_TYPE, LIMIT, WANTED_ID};
 use crate::queue::statement::required;
 use crate::queue::{Queue, shown_id};
-use crate::text::error::{headline, in_full, summary};
+use crate::text::error::{as_stored, headline, in_full, summary};
 use crate::text::{clean, clean_block};
 
 /// Longest part of a payload that is read, in characters.
@@ -52,6 +52,7 @@ impl Queue {
     }
 
     pub(in crate::queue) fn read_job(&self, r: &Row) -> Result<JobFacts, Error> {
+        let error = text_column(r, "full_error")?;
         Ok(JobFacts {
             row: job_row(r, self.counting())?,
             status: clean_column(r, "status")?.unwrap_or_default(),
@@ -61,7 +62,8 @@ impl Queue {
             started: column(r, "started")?,
             finished: column(r, "finished")?,
             expires: column(r, "until")?,
-            error: text_column(r, "full_error")?.as_deref().map(in_full),
+            error: error.as_deref().map(in_full),
+            stored_error: error.as_deref().and_then(as_stored),
             headline: text_column(r, "error")?.as_deref().map(headline),
             worker: clean_column(r, "worker")?.filter(|name| !name.is_empty()),
             log: Reading::default(),

@@ -7,7 +7,7 @@ use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::Queue;
 use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes};
 use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
-use crate::text::error::headline;
+use crate::text::error::{as_stored, headline};
 use crate::text::quote_literal;
 
 const MAX_ATTEMPTS: usize = 20;
@@ -31,7 +31,9 @@ impl Queue {
         }
         let rows = sql.rows(session, &[WANTED_ID.is(&id), LIMIT.is(&limit)]).await?;
         let attempts = rows.iter().take(MAX_ATTEMPTS).map(read_attempt).collect::<Result<_, Error>>()?;
-        Ok(Some(JobLog { attempts, more: rows.len() > MAX_ATTEMPTS }))
+        let newest_error = rows.first().map(|row| text_column(row, "error")).transpose()?.flatten();
+        let stored_error = newest_error.as_deref().and_then(as_stored);
+        Ok(Some(JobLog { attempts, more: rows.len() > MAX_ATTEMPTS, stored_error }))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use super::leading;
 use super::names::{is_among, is_in_name};
+use super::{Secret, leading};
 
 /// How far the `@` may be from the start of a login whose password has a space, in bytes.
 const LONGEST: usize = 200;
@@ -11,24 +11,28 @@ const LONGEST: usize = 200;
 const BEFORE_AN_ADDRESS: &str =
     "mailto sip xmpp to from cc bcc email e-mail mail recipient sender address rcpt rfc822";
 
-pub(super) fn find(text: &str) -> Vec<Range<usize>> {
+pub(super) fn find(text: &str) -> Vec<Secret> {
     let mut secrets = Vec::new();
     let mut at = 0;
     while let Some(skipped) = text[at..].find(|c| !ends_word(c)) {
         let start = at + skipped;
         let word = leading(&text[start..], |c| !ends_word(c));
         at = start + word.len();
-        let mut add =
-            |from: usize, secret: Range<usize>| secrets.push(from + secret.start..from + secret.end);
+        let mut add = |from: usize, secret: Range<usize>, is_sure: bool| {
+            secrets.push(Secret { range: from + secret.start..from + secret.end, is_sure });
+        };
         for (scheme, mark) in word.match_indices("://") {
             let from = start + scheme + mark.len();
             let is_web = word[..scheme].ends_with("http") || word[..scheme].ends_with("https");
             if let Some(secret) = in_url(&text[from..], is_web) {
-                add(from, secret);
+                // Past a space, the `@` may be that of a mail address.
+                let is_sure = from + secret.end <= at;
+                add(from, secret, is_sure);
             }
         }
         if let Some(secret) = without_scheme(word) {
-            add(start, secret);
+            // `image:tag@sha256:…` has the same form.
+            add(start, secret, word.contains("@tcp("));
         }
     }
     secrets

@@ -1,8 +1,9 @@
-//! Hides the secrets that an error quotes: the value behind a secret's name or behind `Bearer`, and the login of a URL.
+//! Hides the secrets that an error quotes: the value behind a secret's name or behind `Bearer`, the login of a URL, and nameless keys.
 //!
 //! Everything else stays, because people need an error's ids, classes and reasons.
 
 mod escapes;
+mod keys;
 mod logins;
 mod names;
 mod signs;
@@ -16,6 +17,7 @@ use super::mask::leading;
 use super::trace::GAP;
 use crate::text::secret::HIDDEN;
 use escapes::Unescaped;
+pub(super) use names::is_variable_of_secret;
 use names::{Name, is_in_name};
 
 /// How often a text may have been escaped, as JSON inside a string of JSON is.
@@ -24,14 +26,43 @@ const LAYERS: usize = 3;
 const SHORTEST_CUT: usize = 1_000;
 /// A cut through a name leaves this many words up to its value, as in `zation: Basic c2VjcmV0`.
 const WORDS_AT_CUT: usize = 3;
+/// A known password of this length or less may be a part of an ordinary word.
+const SHORT_PASSWORD: usize = 8;
 
-/// Puts `…` in the place of each secret.
+struct Secret {
+    range: Range<usize>,
+    /// If not, it may be an id, a name or the rest of a sentence.
+    is_sure: bool,
+}
+
+/// Puts `…` in the place of all that may be a secret. It's for text that's shown, logged or recorded.
 pub(crate) fn hide_secrets(text: &str) -> String {
-    let mut secrets = find_secrets(text);
+    hide_found(text, &|text| {
+        let mut secrets = named_secrets(text);
+        secrets.extend(keys::find(text));
+        secrets
+    })
+}
+
+/// Hides only `passwords` and what's surely a secret. It's for text of which no other copy stays.
+pub(crate) fn hide_sure_secrets(text: &str, passwords: &[String]) -> String {
+    hide_found(text, &|text| {
+        let mut secrets = named_secrets(text);
+        secrets.extend(keys::find(text));
+        secrets.retain(|secret| secret.is_sure);
+        for password in passwords.iter().filter(|password| !password.is_empty()) {
+            secrets.extend(known_password(text, password));
+        }
+        secrets
+    })
+}
+
+fn hide_found(text: &str, find: &dyn Fn(&str) -> Vec<Secret>) -> String {
+    let mut secrets: Vec<Range<usize>> = find(text).into_iter().map(|secret| secret.range).collect();
     let mut layer = Unescaped::of(text);
     for _ in 0..LAYERS {
         let Some(plain) = layer else { break };
-        secrets.extend(find_secrets(&plain.text).into_iter().map(|secret| plain.origin(secret)));
+        secrets.extend(find(&plain.text).into_iter().map(|secret| plain.origin(secret.range)));
         layer = plain.again();
     }
     secrets.sort_by_key(|secret| secret.start);
@@ -45,9 +76,20 @@ pub(crate) fn hide_secrets(text: &str) -> String {
     out + &text[copied..]
 }
 
-/// Also drops the first words after each gap of an excerpt, because a secret's name may be in the part that's missing.
+/// Hides secrets, and also drops the first words after each gap, because a secret's name may be in the part that's missing.
 pub(super) fn hide_in_excerpt(text: &str) -> String {
-    let text = hide_secrets(text);
+    drop_words_after_gaps(hide_secrets(text))
+}
+
+/// For the name of a cause. A nameless key becomes `*` like an id, so that no cause depends on what a value looks like.
+pub(super) fn hide_in_cause(text: &str) -> String {
+    let named = drop_words_after_gaps(hide_found(text, &named_secrets));
+    let parts: Vec<String> =
+        named.split(HIDDEN).map(|part| hide_found(part, &keys::find).replace(HIDDEN, "*")).collect();
+    parts.join(HIDDEN)
+}
+
+fn drop_words_after_gaps(text: String) -> String {
     if text.len() < SHORTEST_CUT {
         return text;
     }
@@ -65,21 +107,35 @@ pub(super) fn hide_in_excerpt(text: &str) -> String {
     out
 }
 
-fn find_secrets(text: &str) -> Vec<Range<usize>> {
+fn named_secrets(text: &str) -> Vec<Secret> {
     let mut secrets = logins::find(text);
-    secrets.extend(private_keys(text));
+    secrets.extend(private_keys(text).into_iter().map(|range| Secret { range, is_sure: true }));
     let mut at = 0;
     while let Some(skipped) = text[at..].find(is_in_name) {
         let (before, rest) = text.split_at(at + skipped);
         let word = leading(rest, is_in_name);
         at = before.len() + word.len();
-        if let Some(value) = values::behind(&Name { before, word, after: &text[at..] }) {
+        if let Some((value, is_sure)) = values::behind(&Name { before, word, after: &text[at..] }) {
             let start = text.len() - value.rest.len();
             at = start + value.length;
-            secrets.push(start..at);
+            secrets.push(Secret { range: start..at, is_sure });
         }
     }
-    secrets.retain(|secret| !secret.is_empty());
+    secrets.retain(|secret| !secret.range.is_empty());
+    secrets
+}
+
+fn known_password(text: &str, password: &str) -> Vec<Secret> {
+    let may_be_in_word = password.len() <= SHORT_PASSWORD && password.chars().all(char::is_alphabetic);
+    let mut secrets = Vec::new();
+    for (start, _) in text.match_indices(password) {
+        let end = start + password.len();
+        let is_in_word =
+            text[..start].ends_with(char::is_alphabetic) || text[end..].starts_with(char::is_alphabetic);
+        if !(may_be_in_word && is_in_word) {
+            secrets.push(Secret { range: start..end, is_sure: true });
+        }
+    }
     secrets
 }
 

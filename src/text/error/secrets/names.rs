@@ -14,6 +14,8 @@ const AMBIGUOUS: &str = "pass pw sig auth";
 /// Words that make a name that of a failure, such as `InvalidAuthenticityToken`.
 const OF_A_FAILURE: &str = "invalid expired bad missing unknown malformed no not wrong incorrect unexpected illegal \
     revoked weak empty unauthorized unrecognized unsupported insufficient incomplete immature mismatched error exception";
+/// Words before a name that say that there is no value to quote.
+const OF_AN_ABSENCE: &str = "missing undefined unset such";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -70,6 +72,11 @@ impl Name<'_> {
         is_in_sentence || self.is_class() || is_of_failure(&split_words(self.word))
     }
 
+    /// Whether the secret's name follows, and not its value, as in `missing secret: mailgun`.
+    pub(super) fn is_missing(&self) -> bool {
+        is_among(&self.previous_word().to_ascii_lowercase(), OF_AN_ABSENCE)
+    }
+
     fn is_class(&self) -> bool {
         let last = self.word.rsplit('.').next().unwrap_or_default();
         last.starts_with(char::is_uppercase) && !last.contains(['-', '_']) && split_words(last).len() > 1
@@ -79,6 +86,21 @@ impl Name<'_> {
         let Some(before) = self.before.strip_suffix(' ') else { return "" };
         &before[before.trim_end_matches(char::is_alphabetic).len()..]
     }
+}
+
+/// Whether a word has the form of `MAILGUN_KEY` or `S3_BUCKET`.
+pub(super) fn is_variable(word: &str) -> bool {
+    let is_part = |part: &str| {
+        part.starts_with(|c: char| c.is_ascii_uppercase())
+            && part.bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit())
+            && part.matches(char::is_numeric).count() <= 2
+            && part.len() <= 14
+    };
+    word.contains('_') && word.split('_').all(is_part)
+}
+
+pub(in crate::text::error) fn is_variable_of_secret(word: &str) -> bool {
+    is_variable(word) && word.split('_').skip(1).any(|part| is_among(part, "KEY TOKEN SECRET PASSWORD"))
 }
 
 pub(super) fn is_in_name(c: char) -> bool {
@@ -94,7 +116,7 @@ fn is_of_failure(words: &[String]) -> bool {
 }
 
 /// The words of `snake_case`, `kebab-case` or `camelCase`, in lower case and without digits.
-fn split_words(name: &str) -> Vec<String> {
+pub(super) fn split_words(name: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     let mut previous = ' ';
     for c in name.chars() {

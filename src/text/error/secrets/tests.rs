@@ -1,4 +1,4 @@
-use super::hide_secrets;
+use super::{hide_secrets, hide_sure_secrets};
 use crate::text::error::{GAP, cause_of, headline, in_full, summary};
 
 /// Each `§` stands for a secret.
@@ -67,7 +67,7 @@ fn classes_reasons_and_ids_stay() {
         "ActionController::InvalidAuthenticityToken: Can't verify CSRF token authenticity.",
         "InvalidAuthenticityToken: 4711",
         "jwt.ExpiredSignature: Signature has expired (ExpiredToken: RequestId 7)",
-        "order 0b6f4a1e-77c1-4a0c-9d55-3f2a8c1d9e70 of cus_NffrFeUfNVXk8aB2cD3eF4gH5iJ6: token expired",
+        "order 0b6f4a1e-77c1-4a0c-9d55-3f2a8c1d9e70 of cus_NffrFeUfNVXk8a: token expired",
         "idempotency_key=a1b2 token_id=7 lease_token=b0c1 max_tokens=100 /files?key=order-7",
         "can't refresh the token: dial tcp 10.0.0.7:443, can't fetch token: 401 Unauthorized",
         "can't read the secret: [Errno 2] No such file",
@@ -76,10 +76,67 @@ fn classes_reasons_and_ids_stay() {
         r#"{"password":null,"message":"no token:","id":7} password=[FILTERED] token= id=7"#,
         "Unexpected token '<', KeyError: 'password', second pass: 7 rows",
         "http://mail:8025/send refused ann@shop.example, to:bob@shop.example order:7,user=eve@shop.example",
+        "Missing secret: MAILGUN_KEY, missing secret: mailgun, unknown token 'STRIPE_WEBHOOK_SIGNING_KEY'",
+        r#"{"secret":"MAILGUN_KEY"} password=$DB_PASSWORD Bearer ${TOKEN} API_KEY: unbound variable"#,
+        "jobs 5f3a9c0e12b47d8861a0c9e3, 6f3a9c0e12b47d8861a0c9e3 and 7f3a9c0e12b47d8861a0c9e3",
+        r#"{"requestId":"0b6f4a1e77c14a0c9d553f2a8c1d9e70"} after 01ARZ3NDEKTSV4RRFFQ69G5FAV"#,
+        "Aws::S3::Errors::XAmzContentSHA256Mismatch in SyncS3ToGcs2024InvoicesJob.findOrderByIdOrFailForTenant",
+        "ActiveRecord::ConnectionNotEstablished on mailer-7d9f8b6c54-x2k8p, index_orders_2024_01_on_customer_id",
+        "404 from https://hooks.example/services/customer-subscriptions",
         "postgres://app@db-1:5432,db-2:5433/shop and https://shop.example/users/@ann",
     ] {
         assert_eq!(hide_secrets(error), error);
     }
+}
+
+#[test]
+fn a_key_without_a_name_is_hidden_and_splits_no_cause() {
+    for (template, key, is_sure) in [
+        ("404 from https://hooks.example/services/T1/B2/§", "madeUp4711madeUp0815madeUp", false),
+        ("404 from https://hooks.example/services/T1/B2/§", "madeUpMadeUpMadeUpMadeUp", false),
+        ("404 from https://ci.example/webhook/§?a=1", "0b6f4a1e-77c1-4a0c-9d55-3f2a8c1d9e70", false),
+        ("Max retries exceeded with url: /services/T1/B2/§", "qWxRtZpLmNvBkJhGfDsXcVbN", false),
+        ("POST https://chat.example/bot7:§/send", "AAHdq-TcvCH1vGWJxfSeo_fSAs0K5PALDsaw", false),
+        ("bad key §.", "k3y_51Hx8aB2cD3eF4gH5iJ6kL7m", false),
+        ("session_id=§ is over", "0b6f4a1e77c14a0c9d553f2a8c1d9e70", false),
+        ("No such customer for §", "sk_live_madeUpKey", true),
+        ("Missing secret: §", "sk_live_madeUpKey", true),
+        ("can't verify §.", "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.made-Up", true),
+    ] {
+        let (error, hidden) = (template.replace('§', key), template.replace('§', "…"));
+        assert_eq!(hide_secrets(&error), hidden);
+        assert_eq!(hide_sure_secrets(&error, &[]), if is_sure { hidden } else { error.clone() });
+        assert!(forms(&error).iter().all(|text| !text.contains(&key[key.len() - 6..])), "{error}");
+        assert_eq!(cause_of(&error), cause_of(&template.replace('§', "4711")));
+    }
+}
+
+#[test]
+fn each_missing_variable_is_a_cause_of_its_own() {
+    for error in ["Missing secret: MAILGUN_KEY", "Missing secret: S3_KEY", "no secret 'AUTH0_SECRET'"] {
+        assert_eq!(cause_of(error), error);
+    }
+}
+
+#[test]
+fn what_is_stored_loses_only_sure_secrets_and_known_passwords() {
+    for template in WITH_SECRETS {
+        let error = template.replace('§', "hunter2-Zx81.hunter2_Qq77");
+        assert_eq!(hide_sure_secrets(&error, &[]), hide_secrets(&error));
+    }
+    for error in [
+        "can't read secret: mailgun",
+        "pass=2 auth=failed",
+        "no image shop:v2@sha256:77c1",
+        "Bearer accepted",
+    ] {
+        assert_eq!(hide_sure_secrets(error, &[]), error);
+    }
+    let passwords = ["app".to_owned(), "a b/c".to_owned(), String::new()];
+    assert_eq!(
+        hide_sure_secrets("+ login app happened: a b/c a%20b%2Fc", &passwords),
+        "+ login … happened: … …"
+    );
 }
 
 fn forms(error: &str) -> [String; 4] {

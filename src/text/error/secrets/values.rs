@@ -1,7 +1,7 @@
 //! Finds where the value behind a secret's name begins and ends.
 
 use super::leading;
-use super::names::{Kind, Name, is_among, is_in_name};
+use super::names::{Kind, Name, is_among, is_in_name, is_variable, is_variable_of_secret};
 use super::signs::{Link, QUOTES, Sign, link};
 
 /// Values that say that there is no secret, which may be the cause of the error.
@@ -11,7 +11,7 @@ const BEGINS_A_REASON: &str = "a an the this that it is was has must should can 
     doesn't not no too and or in for of to with from invalid expired missing revoked required empty wrong incorrect \
     bad unknown malformed mismatch denied refused rejected failed unable unauthorized forbidden unexpected error eof \
     timeout timed context connection permission authentication authorization auth oauth2 token tokens header scheme \
-    realm credentials signature password field value string";
+    realm credentials signature password field value string unbound unset parameter";
 /// What stands before the secret in the header `Authorization`.
 const SCHEMES: &str = "bearer basic token bot apikey api-key key digest negotiate ntlm oauth jwt";
 /// A word with more letters is no part of a sentence.
@@ -35,10 +35,13 @@ impl<'a> Value<'a> {
     }
 }
 
-/// `None` if no secret follows the word.
-pub(super) fn behind<'a>(name: &Name<'a>) -> Option<Value<'a>> {
+/// The secret that follows the word, and whether it surely is one.
+pub(super) fn behind<'a>(name: &Name<'a>) -> Option<(Value<'a>, bool)> {
     if name.word.eq_ignore_ascii_case("bearer") {
-        return after_scheme(name.after.strip_prefix(':').unwrap_or(name.after).strip_prefix([' ', '+'])?);
+        let value =
+            after_scheme(name.after.strip_prefix(':').unwrap_or(name.after).strip_prefix([' ', '+'])?)?;
+        let is_sure = !is_word(value.text());
+        return (!is_reference(value.text())).then_some((value, is_sure));
     }
     let link = link(name)?;
     let kind = name.kind()?;
@@ -48,7 +51,38 @@ pub(super) fn behind<'a>(name: &Name<'a>) -> Option<Value<'a>> {
         _ => name.word == "key" && kind == Kind::Ambiguous,
     };
     let is_id = may_be_id && (value.length < SHORTEST_KEY || value.text().contains([' ', '/']));
-    (!is_id && !is_among(&value.text().to_ascii_lowercase(), ABSENT)).then_some(value)
+    let is_prose = matches!(link.sign, Sign::Colon | Sign::Space) && !link.is_quoted;
+    let text = value.text();
+    let is_its_name = if is_prose && name.may_end_a_clause() {
+        name.is_missing() || is_variable(text)
+    } else {
+        is_variable_of_secret(text) && (is_prose || kind != Kind::Password)
+    };
+    if is_id || is_its_name || is_reference(text) || is_among(&text.to_ascii_lowercase(), ABSENT) {
+        return None;
+    }
+    let is_sure = if kind == Kind::Ambiguous {
+        looks_random(text)
+    } else if is_prose {
+        let goes_on = is_word(text) && value.after().starts_with(' ');
+        looks_random(text) || !name.may_end_a_clause() && !goes_on
+    } else {
+        true
+    };
+    Some((value, is_sure))
+}
+
+/// Whether it's `$TOKEN` or `${TOKEN}`, which nothing has expanded.
+fn is_reference(text: &str) -> bool {
+    let name = text.strip_prefix('$').unwrap_or_default().trim_matches(['{', '}']);
+    is_variable(name) || is_among(name, "TOKEN SECRET PASSWORD PGPASSWORD")
+}
+
+/// Whether it's no path, and has letters and digits with nothing between them.
+fn looks_random(text: &str) -> bool {
+    let is_mixed =
+        |run: &str| run.len() >= 6 && run.contains(char::is_numeric) && run.contains(char::is_alphabetic);
+    !text.starts_with('/') && text.split(|c: char| !c.is_alphanumeric()).any(is_mixed)
 }
 
 fn read<'a>(name: &Name<'a>, kind: Kind, link: &Link<'a>) -> Option<Value<'a>> {
