@@ -1,6 +1,6 @@
 //! Reads standard input, and checks its lines.
 
-use std::io::Read;
+use std::io::{BufRead, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -22,7 +22,10 @@ pub(super) struct Chunk {
 pub(super) fn read_input(is_stopped: Arc<AtomicBool>) -> mpsc::Receiver<std::io::Result<Chunk>> {
     let (sender, chunks) = mpsc::channel(1);
     std::thread::spawn(move || {
-        let mut input = decoded(std::io::stdin());
+        let mut stdin = std::io::stdin().lock();
+        // The search for a byte order mark would hold back a first line of two bytes.
+        let is_plain = stdin.fill_buf().is_ok_and(|start| start.first().is_none_or(u8::is_ascii));
+        let mut input: Box<dyn Read> = if is_plain { Box::new(stdin) } else { Box::new(decoded(stdin)) };
         let mut buffer = vec![0; PIPE_BYTES];
         loop {
             let is_last = is_stopped.load(Ordering::Relaxed);
