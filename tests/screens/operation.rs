@@ -215,6 +215,24 @@ fn a_failed_job_shows_its_error_once() {
 }
 
 #[test]
+fn the_stored_error_shows_only_with_the_payload() {
+    let mut app = on_job("4400");
+    keys(&mut app, "\n");
+    let mut detail = detail_of("4400", END);
+    detail.found = detail.found.map(|found| {
+        let (error, stored_error) = (Some("bad token=…".to_owned()), Some("bad token=sesame".to_owned()));
+        Some(Box::new(JobFacts { error, stored_error, ..*found.clone().unwrap() }))
+    });
+    assert!(!serde_json::to_string(&detail).unwrap().contains("sesame"), "a recording has this form");
+    send(&mut app, END as f64, Message::Job(Box::new(detail)));
+    for is_shown in [false, true, false] {
+        let shown = super::view::text(&app, (120, 36));
+        assert_eq!(shown.contains("token=sesame"), is_shown, "{shown}");
+        keys(&mut app, "v");
+    }
+}
+
+#[test]
 fn a_wrong_confirmation_says_that_nothing_was_done() {
     let mut app = busy();
     ask(&mut app, "2jx", Some(("the number of jobs", "230")), 230);
