@@ -75,10 +75,12 @@ tests:
           - exp_labels: { severity: critical, level: critical, queue: mail, alert: no-worker }
             exp_annotations:
               summary: "mail: no-worker"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook no-worker
           - exp_labels: { severity: critical, level: critical, queue: jobs, alert: stopped }
             exp_annotations:
               summary: "jobs: stopped"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook stopped
   - name: a harm that outlasts its cause doesn't page again
     interval: 1m
@@ -94,6 +96,7 @@ tests:
           - exp_labels: { severity: critical, level: critical, queue: mail, alert: no-worker }
             exp_annotations:
               summary: "mail: no-worker"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook no-worker
       - eval_time: 4m
         alertname: PgwakeCritical
@@ -119,6 +122,7 @@ tests:
           - exp_labels: { severity: critical, level: critical, queue: oban, named_queue: mail, alert: stopped }
             exp_annotations:
               summary: "oban / mail: stopped"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook stopped
       - eval_time: 5m
         alertname: PgwakeCritical
@@ -287,6 +291,91 @@ tests:
       - expr: ALERTS{alertname="PgwakeCritical"}
         eval_time: 17m
         exp_samples: []
+  - name: after a restart, no page begins from what the exporter said before
+    interval: 1m
+    input_series:
+      # The page of mail ends, because its table is well. Then payments stops.
+      - series: pgwake_alert_firing{queue="oban", alert="stopped", level="critical"}
+        values: "1 1 stale 0 0 1x9"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="", alert="stopped", level="critical"}
+        values: "0 0 stale 0x11"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale"
+      - series: pgwake_named_queue_alert_firing{queue="oban", named_queue="payments", alert="stopped", level="critical"}
+        values: "0 0 stale 0 0 1x9"
+      # A lock held back the page of mail, which is empty after the restart.
+      - series: pgwake_alert_firing{queue="river", alert="table-locked", level="critical"}
+        values: "1 1 stale 0x11"
+      - series: pgwake_alert_firing{queue="river", alert="stopped", level="critical"}
+        values: "1 1 stale"
+      - series: pgwake_named_queue_alert_firing{queue="river", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale"
+      # Only mail had a page, and it's seen to be well before its table is.
+      - series: pgwake_alert_firing{queue="que", alert="stopped", level="critical"}
+        values: "1 1 stale"
+      - series: pgwake_named_queue_alert_firing{queue="que", named_queue="mail", alert="stopped", level="critical"}
+        values: "1 1 stale 0x11"
+    promql_expr_test:
+      - expr: count by (queue, named_queue, alert) (ALERTS{alertname="PgwakeCritical"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{queue="oban", named_queue="payments", alert="stopped"}', value: 1 }
+          - { labels: '{queue="river", alert="table-locked"}', value: 1 }
+  - name: a page names its culprit, and a new culprit is the same page
+    interval: 1m
+    input_series:
+      - series: pgwake_alert_firing{instance="a", queue="jobs", alert="table-locked", level="critical"}
+        values: "1x5"
+      - series: pgwake_problem_info{instance="a", queue="jobs", alert="table-locked", level="critical", culprit="pid 7 (report)"}
+        values: "1 1 stale"
+      - series: pgwake_problem_info{instance="a", queue="jobs", alert="table-locked", level="critical", culprit="pid 8 (psql)"}
+        values: "_ _ 1x3"
+      - series: pgwake_alert_firing{instance="a", queue="jobs", alert="job-runs-long", level="warning"}
+        values: "1x5"
+      - series: pgwake_problem_info{instance="a", queue="jobs", alert="job-runs-long", level="warning", culprit="worker w1"}
+        values: "1x5"
+      - series: pgwake_named_queue_alert_firing{instance="a", queue="oban", named_queue="mail", alert="stopped", level="critical"}
+        values: "_ _ 1x3"
+      - series: pgwake_problem_info{instance="a", queue="oban", named_queue="mail", alert="nothing-finishes", level="critical", culprit="type Digest"}
+        values: "_ _ 1x3"
+      - series: pgwake_problem_info{instance="a", queue="oban", named_queue="pdf", alert="stopped", level="critical", culprit="type Render"}
+        values: "_ _ 1x3"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PgwakeCritical
+        exp_alerts:
+          - exp_labels: &locked { severity: critical, level: critical, instance: a, queue: jobs, alert: table-locked }
+            exp_annotations:
+              summary: "jobs: table-locked"
+              description: "table-locked: pid 7 (report). `pgwake status` has the details."
+              runbook: pgwake runbook table-locked
+      - eval_time: 2m
+        alertname: PgwakeCritical
+        exp_alerts:
+          - exp_labels: *locked
+            exp_annotations:
+              summary: "jobs: table-locked"
+              description: "table-locked: pid 8 (psql). `pgwake status` has the details."
+              runbook: pgwake runbook table-locked
+          - exp_labels: { severity: critical, level: critical, instance: a, queue: oban, named_queue: mail, alert: stopped }
+            exp_annotations:
+              summary: "oban / mail: stopped"
+              description: "nothing-finishes: type Digest. `pgwake status` has the details."
+              runbook: pgwake runbook stopped
+      - eval_time: 2m
+        alertname: PgwakeWarning
+        exp_alerts:
+          - exp_labels: { severity: warning, level: warning, instance: a, queue: jobs, alert: job-runs-long }
+            exp_annotations:
+              summary: "jobs: job-runs-long"
+              description: "job-runs-long: worker w1. `pgwake status` has the details."
+              runbook: pgwake runbook job-runs-long
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="PgwakeCritical", queue="jobs"}[5m30s]) == bool 6
+        eval_time: 5m
+        exp_samples:
+          - labels: '{alertname="PgwakeCritical", alertstate="firing", severity="critical", level="critical", instance="a", queue="jobs", alert="table-locked"}'
+            value: 1
   - name: a restart ends no other alert either, and a database that's dropped begins none
     interval: 1m
     input_series:
@@ -336,6 +425,7 @@ tests:
           - exp_labels: { severity: critical, instance: a, queue: jobs, alert: no-worker, level: critical }
             exp_annotations:
               summary: "jobs: no-worker"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook no-worker
       - eval_time: 3m
         alertname: PgwakeCritical
@@ -346,6 +436,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, queue: jobs, alert: leases-expired, level: warning }
             exp_annotations:
               summary: "jobs: leases-expired"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook leases-expired
   - name: an alert that fires does not end because the database goes away, and ends when that is back without it
     interval: 1m
@@ -361,6 +452,7 @@ tests:
           - exp_labels: { severity: critical, instance: a, queue: jobs, alert: no-worker, level: critical }
             exp_annotations:
               summary: "jobs: no-worker"
+              description: "`pgwake status` has the details."
               runbook: pgwake runbook no-worker
       - eval_time: 5m
         alertname: PgwakeCritical

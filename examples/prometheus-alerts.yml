@@ -24,26 +24,28 @@ groups:
           summary: pgwake gets no new numbers, so the state of the queue is unknown.
           description: The exporter{{ with $labels.instance }} on {{ . }}{{ end }} isn't running, or the database doesn't answer it.
           runbook: pgwake runbook numbers-stale
-      # A missing series is no news: the database is away, or the exporter has just started and can't tell yet. So a firing
-      # alert is remembered for 15 minutes. An alert that pgwake reports as over ends at once.
+      # A missing series is no news: the database is away, or the exporter has just started and can't tell yet. So an open
+      # page is kept for 15 minutes, but none begins from an old sample. An alert that pgwake reports as over ends at once.
       - record: pgwake:named_queue_alert:firing
         # A named queue without rows has no series. It's well if its whole table is.
         expr: >-
           pgwake_named_queue_alert_firing == 1
           or (last_over_time(pgwake_named_queue_alert_firing[15m]) == 1
+          and pgwake:named_queue_alert:firing
           unless ignoring (named_queue) last_over_time(pgwake_alert_firing[15m]) == 0)
       - record: pgwake:table_harm:firing
         # In a table with named queues, this is only what none of them covers, such as overdue jobs.
         expr: >-
           pgwake:named_queue_alert:firing{named_queue=""}
           or (last_over_time(pgwake_alert_firing{alert=~"stopped|very-late|broken"}[15m]) == 1
+          and (pgwake_alert_firing or pgwake:table_harm:firing)
           unless last_over_time(pgwake_named_queue_alert_firing{named_queue=""}[15m])
           unless ignoring (named_queue) pgwake:named_queue_alert:firing)
       - record: pgwake:named_queue_harm:firing
         # Without a worker, or behind a lock, all queues stop for one reason. No page of a named queue begins then, nor in the two
         # minutes in which they recover. Those that are open stay.
         expr: >-
-          (pgwake:named_queue_alert:firing{named_queue!=""}
+          (pgwake_named_queue_alert_firing{named_queue!=""} == 1
           unless ignoring (alert, named_queue) max_over_time(pgwake_alert_firing{alert=~"no-worker|table-locked"}[2m]) == 1
           unless ignoring (alert, named_queue) last_over_time(pgwake_alert_firing{alert=~"no-worker|table-locked"}[15m]) == 1)
           or (pgwake:named_queue_alert:firing{named_queue!=""}
@@ -71,6 +73,13 @@ groups:
           summary: >-
             {{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}{{ with $labels.named_queue }} / {{ . }}{{ end }}:
             {{ $labels.alert }}
+          # As a label, a new culprit would end the page and begin another.
+          description: >-
+            {{ range printf "pgwake_problem_info{instance=%q,server=%q,target=%q,queue=%q,level='critical'}"
+            $labels.instance $labels.server $labels.target $labels.queue | query | sortByLabel "alert" -}}
+            {{ if or (not $labels.named_queue) (eq .Labels.named_queue "" $labels.named_queue) -}}
+            {{ .Labels.alert }}{{ with .Labels.culprit }}: {{ . }}{{ end }}. {{ end }}{{ end -}}
+            `pgwake status` has the details.
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeWarning
         expr: last_over_time(pgwake_alert_firing{level="warning"}[15m]) == 1
@@ -78,6 +87,11 @@ groups:
           severity: warning
         annotations:
           summary: "{{ with $labels.target }}{{ . }} / {{ end }}{{ $labels.queue }}: {{ $labels.alert }}"
+          description: >-
+            {{ range printf "pgwake_problem_info{instance=%q,server=%q,target=%q,queue=%q,alert=%q,culprit!=''}"
+            $labels.instance $labels.server $labels.target $labels.queue $labels.alert | query | sortByLabel "culprit" -}}
+            {{ .Labels.alert }}: {{ .Labels.culprit }}. {{ end -}}
+            `pgwake status` has the details.
           runbook: pgwake runbook {{ $labels.alert }}
       - alert: PgwakeCannotJudge
         expr: last_over_time(pgwake_alert_firing{level="unknown"}[15m]) == 1

@@ -201,6 +201,9 @@ const OTHERS: &[Family] = &[
     metric("pgwake_inconsistent_rows_capped", QUEUE, "1 if pgwake_inconsistent_rows stopped counting at its limit, so there are at least that many.").of_backlog(|b| flag(b.inconsistent.current()?.more)),
     metric("pgwake_alert_firing", &["queue", "alert", "level"], "1 while the alert fires, otherwise 0. Alerts of the whole server have an empty queue. Missing if pgwake can't judge it, and after a start until it has fired or was seen to be well. For help, run pgwake runbook ALERT."),
     metric("pgwake_alert_pending", &["queue", "alert", "level"], "1 while the alert's condition is true, but not yet for long enough to fire, otherwise 0."),
+    metric("pgwake_problem_info", &["queue", "named_queue", "alert", "level", "culprit"], "1 for each open problem, but not for its consequences. \
+        The culprit is a type, a named queue, a worker, or a session's pid and application, and empty if nobody is blamed. \
+        It may change during an incident, so put it into an alert's description, and not into its labels."),
     metric("pgwake_named_queue_alert_firing", &["queue", "named_queue", "alert", "level"], "1 while stopped, very-late or broken fires \
         for this named queue, otherwise 0. The series with an empty named_queue is for the rest of the table, such as overdue jobs. \
         Missing if the table is one queue, and after a start until it has fired or was seen to be well. At most 200 named queues are exported, the harmed ones first."),

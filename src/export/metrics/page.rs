@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::families::{FAMILIES, Value, family};
 use super::named_queues;
+use super::problems::ProblemInfo;
 use crate::diagnosis::figures::TABLE;
 use crate::diagnosis::views::found_tables::ALERT;
 use crate::diagnosis::{Phase, Watch, WorkerTotals, is_of_all_databases, is_server_wide};
@@ -188,6 +189,7 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
             page.put_known(&[&sample.queue], sample, fresh_backlog(watch, sample));
             add_derived(page, watch, sample);
             add_alerts(page, watch, sample, at == 0);
+            add_problems(page, watch, sample, at == 0);
         }
     }
 }
@@ -259,6 +261,29 @@ pub(super) fn add_unresolved_alerts(page: &mut Page, watch: &Watch) {
             let labels = [queue, alert.name, alert.level.word()];
             page.put_of(is_of_all_databases(alert), "pgwake_alert_firing", &labels, Some(1.0));
         }
+    }
+}
+
+/// Like its alert, a problem of the server comes once, with an empty queue label. It also stands under each queue that it harms.
+fn add_problems(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
+    let assessment = watch.assessment(s);
+    let mut added = Vec::new();
+    for problem in assessment.problems.iter() {
+        let Some(info) = ProblemInfo::of(problem, s).filter(|info| !added.contains(info)) else { continue };
+        let labels = |queue| [queue, info.named_queue, info.alert, info.level, info.culprit.as_str()];
+        let is_of_server = is_server_wide(problem.finding);
+        if is_of_server && is_first {
+            page.put_of(
+                is_of_all_databases(problem.finding),
+                "pgwake_problem_info",
+                &labels(""),
+                Some(1.0),
+            );
+        }
+        if !is_of_server || !problem.consequences.is_empty() {
+            page.put("pgwake_problem_info", &labels(s.queue.as_str()), 1.0);
+        }
+        added.push(info);
     }
 }
 

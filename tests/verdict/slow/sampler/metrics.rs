@@ -75,6 +75,29 @@ async fn the_page_has_the_figures_of_the_queue() {
 }
 
 #[tokio::test]
+async fn a_problem_has_one_series_with_its_culprit_and_no_error_or_statement() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    let failed = "insert into pgwake.jobs (job_type, status, attempts, last_error, started_at, finished_at)
+                  select 'sync', 'failed', 5, 'no customer Ann', now(), now() from generate_series(1, 40)";
+    sql(&client, failed).await;
+    let exporter = Exporter::start(db.conninfo(), &[]);
+    let page = exporter.until("the type", |page| page.contains(r#"culprit="type sync"} 1"#)).await;
+    assert!(!page.contains("Ann"), "{page}");
+
+    let pid = ask(&client, "select pg_backend_pid()::text").await.unwrap();
+    sql(&client, "set application_name = 'report'; begin; lock table pgwake.jobs").await;
+    let page = exporter
+        .until("the session", |page| page.contains(&format!(r#"culprit="pid {pid} (report)"}} 1"#)))
+        .await;
+    let of_lock = page
+        .lines()
+        .filter(|line| line.starts_with("pgwake_problem_info") && line.contains("table-locked"));
+    assert_eq!(of_lock.count(), 1, "{page}");
+    assert!(!page.contains("lock table"), "{page}");
+}
+
+#[tokio::test]
 async fn scrapes_cause_no_extra_database_queries() {
     let db = migrated().await;
     let client = db.connect().await;
