@@ -32,6 +32,13 @@ pub fn preview_end(operation: Operation) -> Preview {
     ];
     let target = session_name(std::slice::from_ref(&**s), s.pid);
     let mut warnings = Vec::new();
+    if s.is_out_of_reach {
+        let deed = if *how == Ending::Terminate { "end it" } else { "cancel its statement" };
+        warnings.push(format!(
+            "This role can't {deed}. That takes the role {}, or pg_signal_backend. A superuser's session takes a superuser.",
+            s.user
+        ));
+    }
     if blocks.is_empty() {
         facts.push(("blocks".to_owned(), "no other session".to_owned()));
     } else {

@@ -7,6 +7,7 @@ use pgwake::tui::state::App;
 
 use super::alerts::text;
 use super::fixtures::*;
+use super::operation::keys;
 
 /// A quiet queue with a live worker, with `change` applied to each sample.
 fn with(change: impl Fn(&mut Sample)) -> App {
@@ -53,6 +54,69 @@ fn a_table_lock_is_reported_with_the_waiter_and_its_blocker() {
     assert_eq!(d.detail, "since 21:31 (12s) · by pid 4711 (migration) for 12.0s · ShareLock, claims wait");
     // A brief lock is normal.
     assert_ne!(told(lock(true, "AccessExclusiveLock", 0.2)).name, "table-locked");
+}
+
+/// A migration waits behind `root`, with another session between them.
+fn behind(root: &Session) -> App {
+    let waiter = |pid, name: &str, by| Session {
+        pid,
+        application: name.into(),
+        state: Some("active".into()),
+        marks: vec![SessionMark::Blocked],
+        lock: Some(LockWait { by: vec![by], ..LockWait::default() }),
+        ..Session::default()
+    };
+    let lock = TableLock {
+        pid: Some(4711),
+        application: "migration".into(),
+        seconds: Some(12.0),
+        by: vec![4300],
+        ..TableLock::default()
+    };
+    with(|s| {
+        due(s);
+        s.evidence.table_locks = Reading::exact(vec![lock.clone()], s.taken_at);
+        let sessions = vec![waiter(4711, "migration", 4300), waiter(4300, "web", root.pid), root.clone()];
+        s.sessions = Reading::exact(sessions, s.taken_at);
+    })
+}
+
+fn reader(application: &str, state: &str, marks: &[SessionMark]) -> Session {
+    let (application, state, marks) = (application.into(), Some(state.into()), marks.to_vec());
+    Session { pid: 4242, user: "app".into(), application, state, marks, ..Session::default() }
+}
+
+#[test]
+fn an_idle_session_in_front_of_a_migration_is_blamed_and_the_key_takes_it() {
+    let idle = reader("psql", "idle in transaction", &[SessionMark::IdleInTransaction]);
+    for is_out_of_reach in [false, true] {
+        let mut app = behind(&Session { is_out_of_reach, ..idle.clone() });
+        assert!(app.diagnosis(end()).detail.contains("pid 4242 (psql) is idle"));
+        keys(&mut app, "K");
+        let screen = text(&app, END as f64, 120, 36);
+        assert!(screen.contains("Type 4242 to confirm") && !screen.contains("only waits"), "{screen}");
+        assert_eq!(screen.contains("This role can't end it"), is_out_of_reach, "{screen}");
+    }
+}
+
+#[test]
+fn behind_a_session_that_works_both_are_named_and_neither_is_selected() {
+    for root in [
+        reader("backup", "active", &[]),
+        reader("backup", "idle in transaction", &[]),
+        reader("pg_dump", "idle in transaction", &[SessionMark::IdleInTransaction]),
+    ] {
+        let mut app = behind(&root);
+        let detail = app.diagnosis(end()).detail;
+        assert!(detail.contains("pid 4711 (migration) waits for 12.0s behind pid 4242"), "{detail}");
+        keys(&mut app, "K");
+        assert!(app.dialog().is_none());
+        keys(&mut app, "5");
+        assert!(app.selected_session().is_none());
+        keys(&mut app, "/4711\ngK");
+        let screen = text(&app, END as f64, 120, 36);
+        assert!(screen.contains("It only waits for a lock itself, behind pid 4242"), "{screen}");
+    }
 }
 
 #[test]

@@ -2,9 +2,9 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::rule::summary::offer_to_end;
+use crate::diagnosis::rule::summary::{NextStep, Summary, offer_to_end};
 use crate::model::constants::LOCK_PAGES_AFTER_S;
-use crate::model::{TableLock, Trouble, locker_name, session_name};
+use crate::model::{Session, TableLock, Trouble, locker_name, roots_of_wait, session_name};
 use crate::text::age;
 
 finding! {
@@ -21,7 +21,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
     folds: Folds::Never,
-    rows: Rows::By(offer_to_end),
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Sessions,
     remedies: &[Remedy::EndSession],
 }
@@ -64,9 +64,7 @@ fn find_lock(facts: Facts<'_>) -> Judged {
     let is_read = ready.trouble() != Some(&Trouble::Locked);
     let locks = facts.sample.evidence.table_locks.current().map_or(&[][..], Vec::as_slice);
     if let Some(lock) = locks.iter().find(|lock| lock.lasts() || !is_read) {
-        let locker = locker_name(lock.pid, lock.prepared.as_ref(), &lock.application);
-        let culprit = Culprit::of_locker(lock.pid, lock.prepared.as_ref());
-        return Judged::bad(locker.clone()).blaming(culprit).because(describe(facts, lock, &locker));
+        return blame(facts, lock);
     }
     match ready.trouble() {
         Some(Trouble::Locked) => Judged::bad("locked")
@@ -83,17 +81,62 @@ fn began(clues: Clues<'_>) -> Option<Since> {
     }
 }
 
-fn describe(facts: Facts<'_>, lock: &TableLock, locker: &str) -> String {
-    let lasted = lock.seconds.map_or_else(String::new, |s| format!(" for {}", age(s)));
-    if lock.granted {
-        let still_read = if lock.mode == "AccessExclusiveLock" { "" } else { ", claims wait" };
-        return format!("by {locker}{lasted} · {}{still_read}", lock.mode);
-    }
+/// A locker that waits itself is to blame only as much as those at the root of its wait, and less if they're idle.
+fn blame(facts: Facts<'_>, lock: &TableLock) -> Judged {
     let sessions = facts.sample.sessions.value().map_or(&[][..], Vec::as_slice);
-    let blockers: Vec<String> = lock.by.iter().map(|pid| session_name(sessions, *pid)).collect();
-    let reason = match blockers.as_slice() {
-        [] => format!("for {}", lock.mode),
-        blockers => format!("behind {}", blockers.join(", ")),
+    let find = |pid: i32| sessions.iter().find(|session| session.pid == pid);
+    let locker = locker_name(lock.pid, lock.prepared.as_ref(), &lock.application);
+    let lasted = lock.seconds.map_or_else(String::new, |s| format!(" for {}", age(s)));
+    let still_read = if lock.mode == "AccessExclusiveLock" { "" } else { ", claims wait" };
+    let held = format!("by {locker}{lasted} · {}{still_read}", lock.mode);
+    let own_wait = lock.pid.and_then(find).and_then(|session| session.lock.as_ref());
+    let blockers = own_wait.filter(|_| lock.granted).map_or(&lock.by, |wait| &wait.by);
+    let roots = roots_of_wait(sessions, blockers);
+    let names = Vec::from_iter(roots.iter().map(|pid| session_name(sessions, *pid))).join(", ");
+    let behind_idle = |whom: &str| {
+        if lock.granted {
+            format!("{locker} has the lock, and waits for {whom}")
+        } else {
+            format!("{locker} waits{lasted} for {whom}, and all others wait behind")
+        }
     };
-    format!("{locker} waits{lasted} {reason} · all others wait behind it")
+
+    let root_waits = roots.iter().filter_map(|pid| find(*pid)?.lock.as_ref());
+    if let Some(name) = own_wait.into_iter().chain(root_waits).find_map(|wait| wait.prepared.as_ref()) {
+        let root = locker_name(None, Some(name), "");
+        let text = format!("{root} is still open · {}", behind_idle("it"));
+        return Judged::bad(root).blaming(Culprit::of_locker(None, Some(name))).because(text);
+    }
+    if roots.is_empty() {
+        let waits = format!("{locker} waits{lasted} for {} · all others wait behind it", lock.mode);
+        let culprit = Culprit::of_locker(lock.pid, lock.prepared.as_ref());
+        return Judged::bad(locker).blaming(culprit).because(if lock.granted { held } else { waits });
+    }
+    if roots.iter().all(|pid| find(*pid).is_some_and(Session::is_idle)) {
+        let (verb, whom) = if roots.len() == 1 { ("is", "it") } else { ("are", "them") };
+        let text = format!("{names} {verb} idle with a lock · {}", behind_idle(whom));
+        return Judged::bad(names).blaming(roots.into_iter().map(Culprit::Session)).because(text);
+    }
+    let text = if lock.granted {
+        format!("{held} · it waits behind {names}")
+    } else {
+        format!("{locker} waits{lasted} behind {names} · all others wait behind it")
+    };
+    Judged::bad(locker).blaming(lock.pid.into_iter().chain(roots).map(Culprit::Suspect)).because(text)
+}
+
+/// Neither an idle session nor a prepared transaction finishes by itself.
+fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    let sessions = facts.sample.sessions.current().map_or(&[][..], Vec::as_slice);
+    let step = match row.culprits.first() {
+        Some(Culprit::Session(pid))
+            if sessions.iter().any(|session| session.pid == *pid && session.is_idle()) =>
+        {
+            Some("end the idle session")
+        }
+        Some(Culprit::Blocker(..)) => Some("commit it, or roll it back"),
+        _ => None,
+    };
+    row.step = step.map(|words| NextStep::Do(words.to_owned()));
+    offer_to_end(facts, row)
 }

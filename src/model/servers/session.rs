@@ -48,6 +48,9 @@ pub struct Session {
     #[serde(default)]
     pub hidden: bool,
     pub lock: Option<LockWait>,
+    /// This role lacks the right to end it, or to cancel its statement.
+    #[serde(skip)]
+    pub is_out_of_reach: bool,
 }
 
 /// The lock that serializes the commits of transactions that sent a NOTIFY (in `pg_locks`: an object lock on
@@ -85,6 +88,13 @@ impl Session {
         self.application.starts_with("pgwake") && self.application.ends_with("/listen")
     }
 
+    /// Whether it does nothing, and isn't just between two statements. A parallel `pg_dump` has an idle session while it works.
+    pub(crate) fn is_idle(&self) -> bool {
+        let is_idle =
+            self.marks.contains(&SessionMark::IdleInTransaction) || self.state.as_deref() == Some("idle");
+        is_idle && self.application != "pg_dump"
+    }
+
     /// Its statements give up on a lock after a moment, so their waits don't tell how old the lock is.
     pub(crate) fn is_sampler_of_pgwake(&self) -> bool {
         let purpose = self.application.rsplit('/').next();
@@ -95,6 +105,25 @@ impl Session {
 /// The name of pgwake's worker, which it appends to the application_name of its sessions.
 pub(crate) fn worker_of_session(application: &str) -> Option<&str> {
     application.split_once("/work ").map(|(_, name)| name)
+}
+
+/// Follows the waits from these blockers to those that wait for nobody, or aren't listed. The oldest transaction comes first.
+pub(crate) fn roots_of_wait(sessions: &[Session], blockers: &[i32]) -> Vec<i32> {
+    let find = |pid: i32| sessions.iter().find(|session| session.pid == pid);
+    let (mut to_follow, mut seen, mut roots) = (blockers.to_vec(), Vec::new(), Vec::new());
+    while let Some(pid) = to_follow.pop() {
+        if seen.contains(&pid) {
+            continue;
+        }
+        seen.push(pid);
+        match find(pid).and_then(|session| session.lock.as_ref()) {
+            Some(wait) if !wait.by.is_empty() => to_follow.extend(&wait.by),
+            _ => roots.push(pid),
+        }
+    }
+    let age = |pid: &i32| find(*pid).and_then(|session| session.transaction_age).unwrap_or(0.0);
+    roots.sort_by(|a, b| age(b).total_cmp(&age(a)).then(a.cmp(b)));
+    roots
 }
 
 /// `pid 4711 (report)`, or only the pid if the session isn't in the list.

@@ -174,6 +174,12 @@ const WAITS_FOR: &str = "\
             || ' (' || w.mode || ')'
          else w.locktype || ' (' || w.mode || ')' end";
 
+/// Manual: "Server Signaling Functions". It's null for a process without a role, such as autovacuum.
+const OUT_OF_REACH: &str = "\
+    (select current_setting('is_superuser') = 'off'
+            and (r.rolsuper or not (pg_has_role(r.oid, 'usage') or pg_has_role('pg_signal_backend', 'usage')))
+     from pg_roles r where r.oid = s.usesysid)";
+
 /// Which sessions are listed.
 #[derive(Clone, Copy)]
 pub(super) struct Wanted<'a> {
@@ -258,7 +264,8 @@ fn sessions_sql(with_waits: bool, wanted: Wanted<'_>) -> String {
                 case when s.state is distinct from 'idle' then extract(epoch from now() - s.xact_start)::float8 end,
                 {query},
                 case when not s.is_here then {database} end, coalesce(s.query = $5, false),
-                s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}, s.holds_locks, s.is_suspect
+                s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}, s.holds_locks, s.is_suspect,
+                coalesce({OUT_OF_REACH}, false) as is_out_of_reach
          from s {joins}
          where (s.is_here and s.backend_type = 'client backend' and (s.long or s.listens or s.deaf or s.idle))
             or (s.listens and s.long) or s.deaf or s.blocks or s.holds_locks or s.is_suspect {more}
@@ -306,6 +313,7 @@ fn parse_session(row: &Row) -> Result<Listed, Error> {
         hidden: row.field(8)?,
         marks: marks.into_iter().filter(|(is, _)| *is).map(|(_, mark)| mark).collect(),
         lock: waits.then_some(lock),
+        is_out_of_reach: column(row, "is_out_of_reach")?,
     })
 }
 

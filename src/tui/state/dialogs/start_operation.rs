@@ -8,8 +8,8 @@ use super::operation_popup::Popup;
 use super::release_lock;
 use super::table_view::Next;
 use crate::model::{
-    Ending, Intent, JobAction, Now, Operation, Preview, Quality, Which, WriteNeed, kind_within,
-    session_name,
+    Ending, Intent, JobAction, Now, Operation, Preview, Quality, Session, Which, WriteNeed, kind_within,
+    roots_of_wait, session_name,
 };
 use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
@@ -210,16 +210,27 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
         Some((_, by)) => format!("{blocks} {}", release_lock::sent_again(by)),
         None => blocks,
     };
-    let doubt = doubt_about(app, session.pid);
+    let doubt = about_its_wait(all, &session).or_else(|| doubt_about(app, session.pid));
     let operation = Operation::End { how, session, blocks };
     let mut preview = preview_end(operation.clone());
     preview.warnings.extend(doubt);
     app.dialog = Some(Dialog::Operation(Box::new(Popup::new(operation, Some(preview)))));
 }
 
-/// A warning for a session that a problem only suspects.
+/// A warning for a session that's only a link in a chain of waits.
+fn about_its_wait(all: &[Session], session: &Session) -> Option<String> {
+    let wait = session.lock.as_ref()?;
+    let mut roots =
+        Vec::from_iter(roots_of_wait(all, &wait.by).into_iter().map(|pid| session_name(all, pid)));
+    roots.extend(wait.prepared.as_ref().map(|name| format!("prepared transaction {name}")));
+    let behind = if roots.is_empty() { String::new() } else { format!(", behind {}", roots.join(", ")) };
+    Some(format!("It only waits for a lock itself{behind}."))
+}
+
+/// A warning for a session that a problem only suspects to be a listener.
 fn doubt_about(app: &App, pid: i32) -> Option<String> {
     let rows = app.problem_lines.iter().flat_map(|row| row.with_consequences());
+    let rows = rows.filter(|row| row.finding.name != "table-locked");
     let suspects = rows.map(|row| row.summary.suspects()).find(|pids| pids.contains(&pid))?;
     let others = Vec::from_iter(suspects.iter().filter(|other| **other != pid).map(i32::to_string));
     let mut text = "It may be the wrong one: it wasn't seen to run LISTEN".to_owned();

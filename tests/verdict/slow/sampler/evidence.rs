@@ -450,6 +450,34 @@ async fn end(operator: &mut Operator, how: Ending, seen: &Session) -> Ended {
 }
 
 #[tokio::test]
+async fn a_session_is_out_of_reach_of_a_role_that_may_not_signal_it() {
+    let (_server, db) = alone(&[]).await;
+    let roles = "create role app login in role pg_monitor, pg_read_all_data; create role watcher login in role pg_monitor, pg_read_all_data;
+                 create role on_call login in role pg_monitor, pg_read_all_data, pg_signal_backend";
+    run(&db.connect().await, roles).await;
+    let as_role = |role: &str| db.conninfo().replace("user=postgres", &format!("user={role}"));
+    let mut listeners = Vec::new();
+    for role in ["app", "postgres"] {
+        let (client, connection) =
+            tokio_postgres::connect(&as_role(role), tokio_postgres::NoTls).await.unwrap();
+        tokio::spawn(connection);
+        client.batch_execute("listen x").await.unwrap();
+        listeners.push(client);
+    }
+    for (role, expected) in [
+        ("postgres", [false, false]),
+        ("app", [false, true]),
+        ("on_call", [false, true]),
+        ("watcher", [true, true]),
+    ] {
+        let look = look_as(&as_role(role)).await;
+        let sessions = look.samples[0].sessions.current().unwrap();
+        let of = |user| sessions.iter().find(|session| session.user == user).unwrap().is_out_of_reach;
+        assert_eq!([of("app"), of("postgres")], expected, "{role}");
+    }
+}
+
+#[tokio::test]
 async fn cancel_and_terminate_only_affect_the_session_that_was_shown() {
     let db = migrated().await;
     let victim = named(&db, "victim").await;
