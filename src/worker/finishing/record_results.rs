@@ -10,6 +10,7 @@ use super::results::{JobResults, Kind, retry_delay};
 use crate::model::{ErrorDetails, Trouble, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
+use crate::text::error::hide_secrets;
 use crate::worker::changes::table_changes::HOPELESS_AFTER;
 use crate::worker::row_lock::Interruption;
 use crate::worker::run::{HandlerResult, Run};
@@ -50,6 +51,7 @@ impl Run {
                     self.note_for_trial(error);
                     if error.stops_worker() {
                         let (at, id) = &ended.key;
+                        let error = hide_secrets(&error.to_string());
                         self.stop_with_error(
                             *at,
                             &format!("each retry might do the work of job {id} again: {error}"),
