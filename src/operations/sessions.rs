@@ -35,8 +35,7 @@ pub fn preview_end(operation: Operation) -> Preview {
     if s.is_out_of_reach {
         let deed = if *how == Ending::Terminate { "end it" } else { "cancel its statement" };
         warnings.push(format!(
-            "This role can't {deed}. That takes the role {}, or pg_signal_backend. A superuser's session takes a superuser.",
-            s.user
+            "This role can't {deed}. That takes the session's own role or pg_signal_backend, and a superuser for a superuser's session."
         ));
     }
     if blocks.is_empty() {
