@@ -113,7 +113,7 @@ fn behind_a_session_that_works_both_are_named_and_neither_is_selected() {
         assert!(app.dialog().is_none());
         keys(&mut app, "5");
         assert!(app.selected_session().is_none());
-        keys(&mut app, "/4711\ngK");
+        keys(&mut app, "/migration\ngK");
         let screen = text(&app, END as f64, 120, 36);
         assert!(screen.contains("It only waits for a lock itself, behind pid 4242"), "{screen}");
     }

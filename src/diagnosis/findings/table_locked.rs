@@ -90,7 +90,8 @@ fn blame(facts: Facts<'_>, lock: &TableLock) -> Judged {
     let still_read = if lock.mode == "AccessExclusiveLock" { "" } else { ", claims wait" };
     let held = format!("by {locker}{lasted} · {}{still_read}", lock.mode);
     let own_wait = lock.pid.and_then(find).and_then(|session| session.lock.as_ref());
-    let blockers = own_wait.filter(|_| lock.granted).map_or(&lock.by, |wait| &wait.by);
+    let blockers =
+        if lock.granted { own_wait.map_or(&[][..], |wait| wait.by.as_slice()) } else { lock.by.as_slice() };
     let roots = roots_of_wait(sessions, blockers);
     let names = Vec::from_iter(roots.iter().map(|pid| session_name(sessions, *pid))).join(", ");
     let behind_idle = |whom: &str| {

@@ -7,6 +7,7 @@ use super::dialog::{Dialog, JobView};
 use super::operation_popup::Popup;
 use super::release_lock;
 use super::table_view::Next;
+use crate::diagnosis::is_server_wide;
 use crate::model::{
     Ending, Intent, JobAction, Now, Operation, Preview, Quality, Session, Which, WriteNeed, kind_within,
     roots_of_wait, session_name,
@@ -227,10 +228,10 @@ fn about_its_wait(all: &[Session], session: &Session) -> Option<String> {
     Some(format!("It only waits for a lock itself{behind}."))
 }
 
-/// A warning for a session that a problem only suspects to be a listener.
+/// A warning for a session that a problem only suspects to hold up the server's notification queue.
 fn doubt_about(app: &App, pid: i32) -> Option<String> {
     let rows = app.problem_lines.iter().flat_map(|row| row.with_consequences());
-    let rows = rows.filter(|row| row.finding.name != "table-locked");
+    let rows = rows.filter(|row| is_server_wide(row.finding));
     let suspects = rows.map(|row| row.summary.suspects()).find(|pids| pids.contains(&pid))?;
     let others = Vec::from_iter(suspects.iter().filter(|other| **other != pid).map(i32::to_string));
     let mut text = "It may be the wrong one: it wasn't seen to run LISTEN".to_owned();
