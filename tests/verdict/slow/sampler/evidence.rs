@@ -290,7 +290,7 @@ async fn a_waiting_alter_is_shown_with_its_blocker_and_does_not_stall_sampling()
     // Four statements on this queue wait, each for at most its lock_timeout of 50 ms.
     report_time("a pass", Duration::from_secs_f64(look.samples[0].cost.pass_ms / 1e3));
     let screen = look.screen("1");
-    assert!(screen.contains("table locked") && screen.contains(&format!("pid {pid}")), "{screen}");
+    assert!(screen.contains("table locked") && screen.contains(&format!("pid {by}")), "{screen}");
     run(&reader, "rollback").await;
     tokio::time::timeout(DEADLINE, altering).await.expect("it goes on").unwrap();
 }
