@@ -7,6 +7,8 @@
 //! 2. Jobs are *missing* if there are fewer ready ones, and fewer in all states but done.
 //! 3. The missing jobs that no success of that time explains were dropped. Jobs that arrived meanwhile hide as many.
 //!
+//! Jobs *keep leaving* if followed ones have vanished three times, over a minute, and none has run since the first did.
+//!
 //! Example: 6,000 jobs wait. Three seconds later 298 do, and two have succeeded. So 5,700 were dropped.
 
 use std::collections::VecDeque;
@@ -16,7 +18,7 @@ use chrono::{DateTime, Utc};
 use super::proof::whole_record;
 use super::times::seconds_between;
 use crate::model::Sample;
-use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::constants::{FAILURES_ARE_OLD_S, STOPPED_AFTER_S};
 
 const COMPARED_FOR_S: f64 = 60.0;
 /// The counts and the ends aren't of the same instant, and a success may be committed after the time that it records.
@@ -73,6 +75,50 @@ impl Dropped {
 
     pub(super) fn recent_jobs(&self, now: DateTime<Utc>) -> Option<u64> {
         self.is_recent(now).then_some(self.jobs)
+    }
+}
+
+/// A person who purges a backlog does that once or twice. A timer goes on.
+const TIMES: u32 = 3;
+const TIMER_IS_OFF_S: f64 = 900.0;
+
+#[derive(Clone, Copy)]
+struct Departures {
+    first: DateTime<Utc>,
+    last: DateTime<Utc>,
+    times: u32,
+}
+
+#[derive(Default)]
+pub(super) struct Leaving(Option<Departures>);
+
+impl Leaving {
+    /// Returns since when waiting jobs keep leaving without running, if they do.
+    pub(super) fn update(
+        &mut self,
+        sample: &Sample,
+        have_jobs_left: bool,
+        has_run_ended: bool,
+    ) -> Option<DateTime<Utc>> {
+        let now = sample.taken_at;
+        let success_s = sample.activity.attempts.current().and_then(|attempts| attempts.all.last_success_s);
+        let read_at = sample.activity.attempts.at().unwrap_or(now);
+        self.0.take_if(|it| {
+            let has_succeeded = success_s.is_some_and(|ago_s| ago_s < seconds_between(it.first, read_at));
+            has_succeeded || has_run_ended || seconds_between(it.last, now) > TIMER_IS_OFF_S
+        });
+        // After a day without a success, the application may have begun to delete them.
+        let would_show_success = whole_record(sample).is_some_and(|record| {
+            record.has_all_successes || success_s.is_some_and(|ago_s| ago_s < FAILURES_ARE_OLD_S)
+        });
+        if have_jobs_left && (would_show_success || self.0.is_some()) {
+            let left = self.0.get_or_insert(Departures { first: now, last: now, times: 0 });
+            left.last = now;
+            left.times += 1;
+        }
+        let goes_on =
+            |it: &Departures| it.times >= TIMES && seconds_between(it.first, it.last) >= COMPARED_FOR_S;
+        self.0.filter(goes_on).map(|it| it.first)
     }
 }
 

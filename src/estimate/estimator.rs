@@ -22,6 +22,7 @@ use super::returns::Returns;
 use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
+use super::shrinking::{done_by_ids, most_done};
 use crate::config::Thresholds;
 use crate::model::{
     Activity, Counters, Counts, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals,
@@ -231,6 +232,7 @@ impl Estimator {
         }
         let gone = turnover.map(|turnover| turnover.gone as f64);
         self.counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
+        self.counters.done_by_ids = done_by_ids(&self.vanished);
         self.retries.follow(sample);
         if let Some(first_jobs) = &mut read.first_jobs {
             self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
@@ -238,7 +240,6 @@ impl Estimator {
             self.runs.add_waiting(&first_jobs.jobs, sample.taken_at);
         }
         let pace = self.pace.update(sample, &read, self.counters, &self.ends, limits);
-        self.returns.follow(sample, pace.last_work());
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
@@ -248,23 +249,31 @@ impl Estimator {
         self.runs.update(sample);
         let waiting = read.first_jobs.as_ref().map(|first| first.jobs.as_slice());
         sample.activity.reclaimed = self.reclaims.update(sample, waiting, self.runs.released_at());
-        sample.activity.seen_ends = self.vanished.update(turnover, sample);
+        let without_give_up = turnover.map(|mut it| {
+            if read.has_give_up_within(it.seconds) {
+                it.gone = it.gone.min(0);
+            }
+            it
+        });
+        sample.activity.seen_ends = self.vanished.update(without_give_up, sample);
         let gone = self.vanished.just_succeeded().or(gone);
         self.past.note_release(self.runs.last_release());
         self.past.note_turnover(sample, turnover);
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
         set_rates(sample, take(&mut self.done), self.ends.recorded_rate.as_ref(), &self.vanished);
-        sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
         let first_id = waiting.and_then(<[_]>::first).map(|job| job.id.as_str());
         sample.activity.failed_first = self.ends.failed_first(sample, first_id);
+        sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished, take(&mut self.runs.ended));
         let context = named_queues::Context {
             ends: &self.ends,
             inflow: read.inflow.as_ref(),
             limits,
+            most_done: most_done(sample, &self.ends, self.counters.done_by_ids),
             put_back_at: self.retries.put_back_at(),
             are_jobs_dropped: self.pace.are_jobs_dropped(sample.taken_at),
         };
         sample.activity.named_queues = self.named_queues.update(sample, context);
+        self.returns.follow(sample, pace.last_work());
         self.pace.follow_named_queues(sample, self.counters);
         if let Some(reads) = read.claims.take() {
             claims::add_success(sample, &pace, reads);

@@ -69,3 +69,12 @@ pub(crate) struct FirstJobs {
     /// Those of the followed jobs that still exist. `None` if they can't be looked up.
     pub found: Option<HashMap<String, FoundJob>>,
 }
+
+impl Followed {
+    /// Whether a person has given up jobs in the time since the sample before.
+    pub(super) fn has_give_up_within(&self, gap_s: f64) -> bool {
+        /// A give-up may be committed this long after the time that it records.
+        const COMMIT_S: f64 = 5.0;
+        self.last_give_up_s.is_some_and(|ago_s| ago_s <= gap_s + COMMIT_S)
+    }
+}

@@ -13,20 +13,18 @@
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::change::{Change, Moment, RunMemory};
-use super::dropped::Dropped;
+use super::dropped::{Dropped, Leaving};
 use super::history::Sums;
 use super::line::LineWatch;
 use super::observation::Followed;
 use super::pauses::Pauses;
 use super::proof::{self, Evidence, LastWork};
-use super::shrinking::{Front, Shrinking};
+use super::shrinking::{Front, Shrinking, most_done};
 use super::times::{latest, seconds_before, seconds_between};
 use crate::config::Thresholds;
 use crate::model::constants::{FEW_FAILED, HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
 use crate::model::{JobState, Lease, Line, Pace, Proof, Reading, Sample, Trouble};
 
-/// A give-up may be committed this long after the time that it records.
-const COMMIT_S: f64 = 5.0;
 /// A crash loop shows a restart at least this often.
 const RESTARTS_WITHIN_S: f64 = 60.0;
 const FAR_AHEAD_S: f64 = 1800.0;
@@ -43,6 +41,8 @@ pub(super) struct FromCounters {
     pub reported_after: Option<DateTime<Utc>>,
     /// Whether more ids were used since the last sample than there are new jobs. `None` if that's unknown.
     pub are_ids_gone: Option<bool>,
+    /// Jobs per second that have lately left the table as if they had succeeded.
+    pub done_by_ids: Option<f64>,
     /// The jobs that a person has given up since the last sample. They're neither failures nor work.
     pub newly_given_up: i64,
     /// Whether jobs that are missing from the counts may be in an unknown state.
@@ -61,6 +61,7 @@ pub(super) struct Progress {
     pauses: Pauses,
     shrinking: Shrinking,
     dropped: Dropped,
+    leaving: Leaving,
     /// Since when no move can have been missed.
     watched_since: DateTime<Utc>,
     /// The last move that pgwake saw itself.
@@ -140,7 +141,11 @@ impl Progress {
         }
         self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
         pace.dropped = self.dropped.recent_jobs(sample.taken_at);
-        pace.shrinks_by = self.shrinks_by(sample, &change, ends);
+        // A job that goes at once may have run, in an application that deletes some of its successes.
+        let had_waited = before.as_ref().is_some_and(|before| before.oldest_s >= Some(JUST_NOW_S));
+        let have_jobs_left = change.left.vanished && (had_waited || ends.has_all_successes);
+        pace.leaving_since = self.leaving.update(sample, have_jobs_left, change.has_run_ended);
+        pace.shrinks_by = self.shrinks_by(sample, &change, ends, counters);
         pace.late_since = self.late_since(sample, limit_s);
         sample.activity.pace = Some(pace.clone());
         if sample.ways.lacks_due_times && read.first_jobs.is_some() {
@@ -190,8 +195,7 @@ impl Progress {
         counters: FromCounters,
     ) -> Change {
         let gap_s = before.map_or(0.0, |before| seconds_between(before.at, sample.taken_at));
-        let is_give_up = counters.newly_given_up > 0
-            || read.last_give_up_s.is_some_and(|ago_s| ago_s <= gap_s + COMMIT_S);
+        let is_give_up = counters.newly_given_up > 0 || read.has_give_up_within(gap_s);
         if is_give_up {
             // Such a job has left the line, or has more attempts, as if it had run.
             self.line = LineWatch::default();
@@ -339,7 +343,13 @@ impl Progress {
             || sample.workers_alive().current().is_some_and(|workers| *workers > 0)
     }
 
-    fn shrinks_by(&mut self, sample: &Sample, change: &Change, ends: &Sums) -> Option<f64> {
+    fn shrinks_by(
+        &mut self,
+        sample: &Sample,
+        change: &Change,
+        ends: &Sums,
+        counters: FromCounters,
+    ) -> Option<f64> {
         let due_by_age =
             oldest_in_turn_s(sample).and_then(|seconds| seconds_before(sample.taken_at, seconds));
         let front = Front {
@@ -351,7 +361,8 @@ impl Progress {
         if self.dropped.is_recent(sample.taken_at) {
             self.shrinking.forget_counts();
         }
-        let rate = self.shrinking.update(sample, &front, ends);
+        let rate =
+            self.shrinking.update(sample, &front, ends, most_done(sample, ends, counters.done_by_ids));
         // Jobs that fail leave the line, too. And a job that starts again and again looks like a quick run.
         let only_restarts =
             self.last_restart.is_some() && self.last_work.is_none() && self.last_vanishing.is_none();

@@ -1,11 +1,11 @@
 //! Since when have jobs waited that came back from a stuck run?
 //!
-//! In a hand-written table, a released job keeps its due time, and so seems to have waited for as long as it was stuck. Its
+//! In many tables, a released job keeps its due time, and so seems to have waited for as long as it was stuck. Its
 //! wait counts from its release, if that was made on this machine, or else from when it was last seen stuck.
 //!
 //! Example: job 7 was due at 0 s, and its lease expired at 300 s. It's last seen so at 9,000 s. At 9,005 s, it has waited for 5 s.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
@@ -21,6 +21,10 @@ pub(super) struct Returns {
     /// By id: the last time at which the job is known to have had its lease.
     held_until: HashMap<String, DateTime<Utc>>,
     does_work_go_on: bool,
+    /// The named queues in which it doesn't, whatever the others do.
+    standing: BTreeSet<String>,
+    /// Those of them whose jobs are late.
+    stopped: BTreeSet<String>,
 }
 
 impl Returns {
@@ -34,19 +38,25 @@ impl Returns {
         let now = sample.taken_at;
         let is_long_ago = |at: DateTime<Utc>| (now - at).as_seconds_f64() > STOPPED_AFTER_S;
         self.does_work_go_on = last_work.is_some_and(|at| !is_long_ago(at));
-        if !sample.ways.is_hand_written {
-            return;
-        }
+        let standing = || sample.activity.named_queues.iter().filter(|queue| is_long_ago(queue.last_work));
+        self.standing = standing().map(|queue| queue.name.clone()).collect();
+        self.stopped =
+            standing().filter(|queue| queue.late_since.is_some()).map(|queue| queue.name.clone()).collect();
         for lease in sample.leases.current().into_iter().flatten() {
             let is_stuck = lease.has_lapsed(now) || lease.since.is_some_and(is_long_ago);
             let is_left_by_reapers = lease.expires.is_some_and(is_long_ago);
             if is_stuck
                 && lease.attempts <= Some(FRESH_ATTEMPTS)
-                && (self.does_work_go_on || is_left_by_reapers)
+                && (self.works_in(lease.served_as(sample.ways.workers_serve).unwrap_or(""))
+                    || is_left_by_reapers)
             {
                 self.held_until.insert(lease.id.clone(), now);
             }
         }
+    }
+
+    fn works_in(&self, named_queue: &str) -> bool {
+        self.does_work_go_on && !self.standing.contains(named_queue)
     }
 
     /// Makes such jobs due at their return. Returns whether the read has any.
@@ -58,20 +68,26 @@ impl Returns {
         // They fill the read, so they would hide a backlog that nobody works off.
         let most_ready = (self.held_until.len() + MOST_LEFTOVERS) as u64;
         let are_alone = sample.counts.ready.exact_value().is_some_and(|ready| *ready <= most_ready);
-        if !has_any || !sample.ways.is_hand_written || !self.does_work_go_on && !are_alone {
-            return false;
-        }
+        let may_hide_stop = !self.stopped.is_empty()
+            && read.jobs.len() > MOST_LEFTOVERS
+            && read.jobs.iter().all(|job| self.held_until.contains_key(&job.id));
+        let mut is_any_redated = false;
         for job in &mut read.jobs {
-            job.due = self.held_until.get(&job.id).map_or(job.due, |at| job.due.max(*at));
+            if let Some(at) = self.held_until.get(&job.id)
+                && (are_alone || self.works_in(&job.named_queue) && !may_hide_stop)
+            {
+                job.due = job.due.max(*at);
+                is_any_redated = true;
+            }
         }
-        true
+        is_any_redated
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Lease, Reading};
+    use crate::model::{Lease, Proof, Reading};
     use crate::queue::FirstJob;
 
     fn at(second: i64) -> DateTime<Utc> {
@@ -79,9 +95,7 @@ mod tests {
     }
 
     fn sample(second: i64) -> Sample {
-        let mut sample = Sample::empty("tasks", at(second));
-        sample.ways.is_hand_written = true;
-        sample
+        Sample::empty("tasks", at(second))
     }
 
     /// The wait of job 7 at 9,005 s. It was due at 0 s.
@@ -115,6 +129,19 @@ mod tests {
             let mut returns = Returns::default();
             returns.follow(&stuck, Some(at(last_work)));
             assert_eq!(wait_s(&mut returns, ready), expected_s, "{case}");
+        }
+    }
+
+    #[test]
+    fn work_in_another_named_queue_restarts_no_wait() {
+        for (standing, expected_s) in [("", 9005), ("mail", 5)] {
+            let mut before = sample(9000);
+            let queue = serde_json::json!({ "name": standing, "last_work": at(0), "proof": Proof::RecordedSuccess });
+            before.activity.named_queues = vec![serde_json::from_value(queue).unwrap()];
+            let mut returns = Returns::default();
+            returns.follow(&before, Some(at(8990)));
+            returns.add_release(&["7".to_owned()], at(9000));
+            assert_eq!(wait_s(&mut returns, 200), expected_s, "{standing}");
         }
     }
 

@@ -80,6 +80,40 @@ impl Run {
     }
 }
 
+/// A run that was seen, and has ended within its lease.
+pub(super) struct EndedRun {
+    pub id: String,
+    pub job_type: String,
+    pub began: DateTime<Utc>,
+    pub last_seen: DateTime<Utc>,
+    /// About what share of such runs the samples catch.
+    pub seen_share: f64,
+    /// Whether it was too long to be missed.
+    pub is_long: bool,
+    pub is_retry: bool,
+}
+
+impl EndedRun {
+    fn new(run: &Run, sample: &Sample) -> Self {
+        let gap_s =
+            (sample.taken_at - run.seen_at).as_seconds_f64().max(sample.cost.interval_ms as f64 / 1e3);
+        Self {
+            id: run.lease.id.clone(),
+            job_type: run.lease.job_type.clone(),
+            began: run.lease.known_start().unwrap_or(run.seen_at),
+            last_seen: run.seen_at,
+            // On average, a sample finds a run halfway through.
+            seen_share: if run.lease.since.is_some() {
+                (run.seconds() * 2.0 / gap_s).min(1.0)
+            } else {
+                1.0
+            },
+            is_long: run.seconds() >= gap_s,
+            is_retry: run.lease.attempts > Some(1),
+        }
+    }
+}
+
 struct LongerRun {
     id: String,
     attempts: Option<i64>,
@@ -153,6 +187,8 @@ pub(super) struct RunWatch {
     released_at: Option<DateTime<Utc>>,
     /// When runs last ended together with one that seemed stuck, or whose job waits again.
     put_back_at: Option<DateTime<Utc>>,
+    /// Since the sample before.
+    pub ended: Vec<EndedRun>,
 }
 
 impl RunWatch {
@@ -326,6 +362,9 @@ impl RunWatch {
         let has_room = self.types.len() < MAX_TYPES || self.types.contains_key(&run.lease.job_type);
         if run.is_orphaned || !is_end_seen || !has_room {
             return;
+        }
+        if !self.is_released(&run) {
+            self.ended.push(EndedRun::new(&run, sample));
         }
         let runs = self.types.entry(run.lease.job_type.clone()).or_default();
         runs.last = now;

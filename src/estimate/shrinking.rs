@@ -9,6 +9,8 @@
 //! 4. In the minute after a flood or a stop: how quickly the number has fallen since its peak. That says nothing if it goes
 //!    up and down.
 //!
+//! Jobs that are given up or put off make the backlog fall, too. So the rate is never higher than that of the jobs that get done.
+//!
 //! Example: 2,000 jobs wait during a look of 6 s. Two a second get done, and as many happen to arrive, though one is usual. The
 //! count shows nothing, and step 3 gives about one job a second.
 
@@ -16,7 +18,9 @@ use std::collections::VecDeque;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::account::Vanished;
 use super::history::Sums;
+use super::proof::whole_record;
 use crate::model::constants::{
     FRESH_ATTEMPTS, GROWTH_JOBS, GROWTH_SHARE, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, WAITS_S,
 };
@@ -26,6 +30,12 @@ use crate::queue::EndsOfType;
 const MINUTE_S: f64 = 60.0;
 /// A look that doubts a trend goes on for longer than this.
 const FIRST_SAMPLES_S: f64 = 5.0;
+const FEWEST_DONE: f64 = 5.0;
+
+struct Done {
+    jobs: f64,
+    seconds: f64,
+}
 
 struct Count {
     at: DateTime<Utc>,
@@ -99,6 +109,8 @@ pub(super) struct Backlog {
     pub has_any_left: bool,
     /// Jobs per second that became due lately and are still ready.
     pub inflow: Option<f64>,
+    /// Jobs per second that get done, at most.
+    pub most_done: Option<f64>,
 }
 
 #[derive(Default)]
@@ -144,13 +156,20 @@ impl Shrinking {
     }
 
     /// The rate of the whole table.
-    pub(super) fn update(&mut self, sample: &Sample, front: &Front, ends: &Sums) -> Option<f64> {
+    pub(super) fn update(
+        &mut self,
+        sample: &Sample,
+        front: &Front,
+        ends: &Sums,
+        most_done: Option<f64>,
+    ) -> Option<f64> {
         let backlog = Backlog {
             at: sample.taken_at,
             ready: sample.counts.ready.exact_value().copied(),
             oldest_s: sample.vitals.oldest_ready.exact_value().copied().flatten(),
             has_any_left: front.has_any_left,
             inflow: sample.activity.became_due.current().copied(),
+            most_done,
         };
         self.add(&backlog, |has_seen_them_go| done_in_turn(sample, front, ends, has_seen_them_go))
     }
@@ -195,6 +214,7 @@ impl Shrinking {
                 }
             }
         }
+        rate = rate.min(backlog.most_done.unwrap_or(f64::INFINITY));
         // A few arrivals more or fewer decide what the count shows in a short time, or among slow jobs.
         let has_any_left = self.last_departure > Some(first.at);
         if (span_s < MINUTE_S || !has_any_left && ready <= first.ready)
@@ -207,6 +227,49 @@ impl Shrinking {
         }
         (rate > 0.0).then_some(rate)
     }
+}
+
+/// The highest rate of the last seconds and minutes. `done_within` may cover less time than it's asked for.
+fn highest_rate(done_within: impl Fn(f64) -> Done) -> f64 {
+    let mut rate: f64 = 0.0;
+    for seconds in [JUST_NOW_S, MINUTE_S / 2.0, MINUTE_S, STOPPED_AFTER_S] {
+        let done = done_within(seconds);
+        // One slow job that has just ended is no pace.
+        if seconds >= MINUTE_S || done.jobs >= FEWEST_DONE {
+            rate = rate.max(done.jobs / done.seconds.max(1.0));
+        }
+    }
+    rate
+}
+
+/// `None` until the jobs that leave were counted for a minute.
+pub(super) fn done_by_ids(vanished: &Vanished) -> Option<f64> {
+    let done_within = |seconds| {
+        let seen = vanished.departures(seconds);
+        Done { jobs: seen.jobs, seconds: seen.seconds }
+    };
+    (done_within(MINUTE_S).seconds >= MINUTE_S).then(|| highest_rate(done_within))
+}
+
+pub(super) fn done_on_record<'a>(
+    attempts: &Attempts,
+    ends: &Sums,
+    types: impl Iterator<Item = &'a EndsOfType> + Clone,
+) -> f64 {
+    highest_rate(|seconds| {
+        let seconds = attempts.reach_s.map_or(seconds, |reach_s| reach_s.min(seconds));
+        Done { jobs: ends.succeeded_among(types.clone(), seconds) as f64, seconds }
+    })
+}
+
+/// Jobs per second that get done in the whole table, at most. `None` if nothing limits that.
+pub(super) fn most_done(sample: &Sample, ends: &Sums, by_ids: Option<f64>) -> Option<f64> {
+    let Some(attempts) = whole_record(sample) else { return by_ids };
+    let recorded = done_on_record(attempts, ends, ends.types().iter());
+    if attempts.is_whole {
+        return Some(recorded);
+    }
+    Some(recorded.max(by_ids.or(sample.flow.done.current().copied())?))
 }
 
 /// Jobs per second that get done, without those that flow past the first in line.
@@ -272,7 +335,7 @@ mod tests {
             sample.flow.done = Reading::estimate(2.0, now);
             sample.activity.became_due = Reading::exact(1.0, now);
             let front = Front { has_any_left: second > 0, is_overtaken, due: Some(now) };
-            rate = shrinking.update(&sample, &front, &Sums::default());
+            rate = shrinking.update(&sample, &front, &Sums::default(), None);
         }
         rate
     }
@@ -292,7 +355,7 @@ mod tests {
             let mut sample = Sample { taken_at: now, ..Sample::default() };
             sample.counts.ready = Reading::exact(ready, now);
             let front = Front { has_any_left: true, is_overtaken: false, due: Some(now) };
-            rate = shrinking.update(&sample, &front, &Sums::default());
+            rate = shrinking.update(&sample, &front, &Sums::default(), None);
         }
         rate
     }

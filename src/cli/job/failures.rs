@@ -6,10 +6,13 @@ use clap::Args;
 use serde_json::json;
 
 use crate::cli::options::hints::same_queue;
+use crate::cli::watch::{Look, Waits};
 use crate::cli::{
     Connect, Failure, Options, Outcome, connect_reader, first_contact, print, print_warnings,
 };
+use crate::diagnosis::views::cause_start::{may_have_earlier_start, start_of_cause};
 use crate::diagnosis::views::why_job_waits::describe_cause;
+use crate::diagnosis::{Level, Problem, Watch};
 use crate::model::{Backlog, Cause, Causes, JobAction, JobMatch, Moment, Quality, Reading, Trouble};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, SearchLimits};
@@ -35,7 +38,8 @@ pub struct FailuresArgs {
 const MOST_READ: usize = 10_000;
 
 pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
-    let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
+    let options = Options::load(connect, args.conninfo)?;
+    let mut setup = options.watch_setup()?;
     setup.sampling.be_patient();
     setup.is_for_list = true;
     let settings = setup.conninfo.settings().to_vec();
@@ -90,11 +94,20 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
         print(&format!("{:#}\n", json!(all)))?;
         return ensure_read(&backlogs);
     }
-    for backlog in &backlogs {
+    let lacks = Vec::from_iter(backlogs.iter().map(lack_in));
+    let queues = Vec::from_iter(backlogs.iter().map(|backlog| sampler.queue(&backlog.queue).cloned()));
+    // The look may need its connection.
+    drop(sampler);
+    let watch =
+        if only.goes_by_time_ended() { None } else { Box::pin(look_for_starts(&options, &backlogs)).await };
+    for ((backlog, lack), queue) in backlogs.iter().zip(lacks).zip(&queues) {
         let options = same_queue(connect, &settings, &backlog.queue);
-        print(&as_text(backlog, lack_in(backlog).as_deref(), &options))?;
+        let problems = watch.as_ref().and_then(|watch| {
+            Some(watch.problem_rows(watch.newest().find(|sample| sample.queue == backlog.queue)?))
+        });
+        print(&as_text(backlog, &problems.unwrap_or_default(), lack.as_deref(), &options))?;
         let has_failed = backlog.causes.value().is_some_and(|all| all.causes.iter().any(|c| c.jobs > 0));
-        if has_failed && let Some(queue) = sampler.queue(&backlog.queue) {
+        if has_failed && let Some(queue) = queue {
             let mut options = options;
             for (name, end) in [("--ended-since", only.ended_since), ("--ended-before", only.ended_before)]
             {
@@ -106,6 +119,20 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
         }
     }
     ensure_read(&backlogs)
+}
+
+/// The verdict knows when an incident began. Without it, each start is only a bound.
+async fn look_for_starts(options: &Options, backlogs: &[Backlog]) -> Option<Watch> {
+    let may_have_incident = |backlog: &Backlog| {
+        let mut causes = backlog.causes.value().into_iter().flat_map(|all| &all.causes);
+        causes.any(|cause| may_have_earlier_start(cause, backlog.taken_at))
+    };
+    if !backlogs.iter().any(may_have_incident) {
+        return None;
+    }
+    let look = Box::pin(Look::in_full(options, Waits::Never)).await.ok()?;
+    Box::pin(look.read_pasts(Level::Warn)).await;
+    Some(look.state.watch().clone())
 }
 
 /// Replaces the causes by those of the jobs that match.
@@ -181,7 +208,7 @@ fn as_json(all: &Causes) -> Vec<serde_json::Value> {
 }
 
 /// `options` are appended to the suggested command, so that it targets this queue.
-fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
+fn as_text(backlog: &Backlog, problems: &[Problem], lack: Option<&str>, options: &str) -> String {
     let queue = &backlog.queue;
     let Some(found) = backlog.causes.value() else {
         let why = backlog.causes.trouble().map(ToString::to_string).unwrap_or_default();
@@ -233,7 +260,7 @@ fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
     }
     for cause in &found.causes {
         let clock = |at: chrono::DateTime<chrono::Utc>| at.format("%m-%d %H:%MZ").to_string();
-        let about = describe_cause(cause, backlog.taken_at, clock);
+        let about = describe_cause(cause, start_of_cause(cause, problems), backlog.taken_at, clock);
         let name = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
         text +=
             &format!("  {name}: {}, {about}\n", found.quality_of(cause).counted(cause.all_jobs(), "job"));

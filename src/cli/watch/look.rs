@@ -123,7 +123,7 @@ impl Look {
     }
 
     /// Reads the last hour of the queues whose verdict has at least this level, so that it can say since when.
-    pub(super) async fn read_pasts(&self, least: Level) {
+    pub(in crate::cli) async fn read_pasts(&self, least: Level) {
         for name in self.queues_from(least).iter().take(MAX_PASTS) {
             if let Some(hour) = self.runner.sampler.read_last_hour(name).await {
                 self.state.emit(Message::LastHour(Box::new(hour)));

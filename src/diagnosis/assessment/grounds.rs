@@ -9,12 +9,13 @@ use super::verdicts::Verdicts;
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Verdict};
-use crate::diagnosis::rule::kind::Story;
+use crate::diagnosis::rule::kind::{Kind, Story};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::ignored::without_ignored;
 use crate::diagnosis::state::series::Series;
-use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::Proof;
+use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
 
 #[derive(Clone, Copy)]
 pub(in crate::diagnosis) struct Grounds<'a> {
@@ -51,8 +52,32 @@ impl Grounds<'_> {
         {
             start = of_queue;
         }
+        if let Some(success) = self.last_success_of_standstill(finding)
+            && (success.at - start.at).as_seconds_f64() > JUST_NOW_S
+        {
+            return success;
+        }
         // The first samples don't show yet that work goes on, and that the start is only a bound.
         Since { or_earlier: start.or_earlier || found.or_earlier, ..start }
+    }
+
+    /// A backlog may be older than the standstill that has ended its work.
+    fn last_success_of_standstill(&self, finding: &Finding) -> Option<Since> {
+        let causes = self.facts.causes();
+        let cause = causes.first()?;
+        let says_work_stands = match cause.blame {
+            Blame::InSlots(_) | Blame::PassedOver { .. } => false,
+            Blame::Queue { .. } => true,
+            _ => finding.kind != Kind::Backlog && finding.is_about_waiting_jobs(),
+        };
+        let is_success = !matches!(
+            cause.record.proof?,
+            Proof::JobsKeepVanishing | Proof::NewJobFailed | Proof::StartSeen | Proof::NotRuledOut
+        );
+        Since::before(
+            self.facts.sample.taken_at,
+            cause.record.last_success_s.filter(|_| says_work_stands && is_success)?,
+        )
     }
 
     /// Slots fill one by one, so a hang begins before any job waits.

@@ -52,6 +52,7 @@ pub(crate) struct Problem {
     /// Its level while it's open.
     level: Level,
     is_cause: bool,
+    is_consequence: bool,
     pub(in crate::diagnosis) is_elsewhere: bool,
     /// Whether its evidence is weaker than its finding's title.
     is_guess: bool,
@@ -76,6 +77,7 @@ impl Problem {
             stage,
             level: finding.level,
             is_cause: false,
+            is_consequence: false,
             is_elsewhere: false,
             is_guess: false,
             has_lasted: false,
@@ -128,6 +130,9 @@ impl Problem {
         let Folds::Under(is_cause) = other.finding.folds else { return false };
         if self.is_elsewhere {
             return false;
+        }
+        if other.is_consequence && self.finding.is_about_waiting_jobs() {
+            return true;
         }
         self.with_consequences()
             .any(|cause| is_cause(cause.finding) || cause.is_cause && is_symptom(other.finding))
@@ -188,6 +193,7 @@ impl Problem {
         }
         // A row about leases has chosen its jobs itself.
         if !self.finding.is_about_leases()
+            && !(consequence.is_consequence && self.finding.is_about_waiting_jobs())
             && self.summary.stuck.is_none()
             && consequence.summary.stuck.is_some()
         {
@@ -332,6 +338,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         rows.push(Problem {
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
             is_cause: judged.is_cause,
+            is_consequence: judged.is_consequence,
             is_elsewhere: judged.is_elsewhere,
             is_guess: judged.title.is_some(),
             has_lasted: grounds.alerts.has_lasted(finding, facts),

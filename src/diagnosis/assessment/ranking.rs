@@ -110,6 +110,7 @@ fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
             Reverse(level),
             !holds,
             judged.is_over,
+            judged.is_consequence,
             is_harm,
             causes.iter().position(|cause| cause.finding == *finding),
         )

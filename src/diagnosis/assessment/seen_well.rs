@@ -88,7 +88,8 @@ impl SeenWell {
         of.table.step(&judged.verdict, phase, dt, || {
             records.named_queues.iter().map(needed_s).fold(needed_s(&records.table), f64::max)
         });
-        of.is_moot = of.table.has_fired && no_longer_applies;
+        // Failures whose share has become unknown aren't over.
+        of.is_moot = of.table.has_fired && no_longer_applies && alert.policy != Policy::Harm(Harm::Broken);
         let before = std::mem::take(&mut of.named_queues);
         if of.table.was_well || !alert.is_harm() {
             return;

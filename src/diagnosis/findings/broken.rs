@@ -3,9 +3,12 @@
 use super::{Facts, Judged, Verdict, failing, finding};
 use crate::diagnosis::harm::by_queue::failing_queues;
 use crate::diagnosis::harm::{Harm, Weight};
+use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::rule::by_queue::ByQueue;
 use crate::diagnosis::state::jobs::failures::why_failures_are_unseen;
 use crate::model::constants::{BROKEN_SHARE, SHARE_MARGIN};
+
+const UNKNOWN_SHARE: &str = "many jobs fail, and successes are deleted, so nothing shows whether all fail";
 
 finding! {
     name: "broken",
@@ -33,7 +36,12 @@ fn judge(facts: Facts<'_>) -> Judged {
         let nearly = failing_queues(&records, BROKEN_SHARE - SHARE_MARGIN)
             .into_iter()
             .map(|name| (name, Verdict::Near));
-        judged.by_queue = ByQueue::new(facts, Harm::Broken, nearly);
+        let parts = records.named_queues.iter().chain(&records.types).filter(|it| it.may_all_fail());
+        let in_doubt = parts.map(|it| (it.queue_name(), Verdict::NotApplicable(UNKNOWN_SHARE.to_owned())));
+        judged.by_queue = ByQueue::new(facts, Harm::Broken, in_doubt.chain(nearly));
+        if judged.verdict == Verdict::Good && records.all().any(WorkRecord::may_all_fail) {
+            return Judged { by_queue: judged.by_queue, ..Judged::not_applicable(UNKNOWN_SHARE) };
+        }
     }
     judged
 }

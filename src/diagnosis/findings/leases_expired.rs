@@ -1,9 +1,10 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
-use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::{NextStep, Summary};
 use crate::diagnosis::state::workers::presence::{Presence, presence};
 use crate::diagnosis::words::with_job;
 use crate::model::{Quality, Rescuer, Sample};
@@ -23,7 +24,7 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
     folds: Folds::Under(|cause| cause.stops_queue() || *cause == super::worker_gone::FINDING),
-    rows: Rows::By(stuck_jobs::abandoned),
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Leases,
     remedies: &[Remedy::Release],
 }
@@ -46,11 +47,27 @@ fn judge(facts: Facts<'_>) -> Judged {
     if first.is_none() || *expired == 0 || is_by_claim && is_claimed_soon || is_freed_soon {
         return Judged::good(figure);
     }
-    if facts.is_expiry_a_consequence() && !matches!(presence(facts), Presence::Gone { .. }) {
-        return Judged { verdict: Verdict::Near, ..Judged::good(figure) };
+    Judged { is_consequence: is_consequence(facts), ..describe(facts, figure) }
+}
+
+fn is_consequence(facts: Facts<'_>) -> bool {
+    let are_hung = !facts.hung_leases().is_empty();
+    (are_hung || facts.is_expiry_a_consequence()) && !matches!(presence(facts), Presence::Gone { .. })
+}
+
+/// While the workers take no job, a release would move nothing.
+fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    if is_consequence(facts) && facts.standstill().is_some() {
+        row.step = Some(NextStep::restart_workers());
+        row = row.without(Remedy::Release);
     }
+    stuck_jobs::abandoned(facts, row)
+}
+
+fn describe(facts: Facts<'_>, figure: String) -> Judged {
+    let s = facts.sample;
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
-    if !is_by_claim {
+    if facts.rescuer() != Some(Rescuer::Claim) {
         let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), about_rescue(facts));
         return with_job(Judged::bad(figure).because(detail).about_leases(facts), earliest);
     }

@@ -1,9 +1,11 @@
 //! A type that the user expects hasn't succeeded in time, or a recurring job has missed its schedule.
-//! Its producer or scheduler may have died.
+//! Its producer or scheduler may have died. Or none succeeds, because waiting jobs are deleted before any gets late.
+
+use chrono::{DateTime, Utc};
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::rule::summary::{NextStep, Summary};
 use crate::diagnosis::state::jobs::schedules::Timing;
 use crate::diagnosis::state::jobs::silence::{expects_successes, silences};
 use crate::model::{JobMatch, JobState, Recurring, RunResult};
@@ -29,6 +31,12 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    if let Some(since) = leaving_since(facts) {
+        let time = age(facts.ago_s(since).floor());
+        let judged = Judged { title: Some("jobs leave without running"), ..Judged::bad(time.clone()) };
+        return judged
+            .because(format!("waiting jobs have been deleted for {time}, and none has succeeded"));
+    }
     let by_limits = expects_successes(facts).then(|| judge_expectations(facts));
     if let Some(judged) = by_limits.clone().filter(|judged| judged.verdict == Verdict::Bad) {
         return judged;
@@ -45,6 +53,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         (None, None) if recurring.is_current() => Judged::good("no"),
         (None, None) => Judged::not_applicable("expect_every isn't set"),
     }
+}
+
+fn leaving_since(facts: Facts<'_>) -> Option<DateTime<Utc>> {
+    facts.sample.activity.pace.as_ref()?.leaving_since
 }
 
 /// The one that has been due for longest comes first.
@@ -110,7 +122,10 @@ fn about_others(all: u64) -> String {
     if all > 1 { format!(" · and {}", counted(all - 1, "other recurring job")) } else { String::new() }
 }
 
-fn rows(_: Facts<'_>, row: Summary) -> Vec<Summary> {
+fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    if leaving_since(facts).is_some() {
+        row.step = Some(NextStep::Do("check the workers, and what deletes jobs".to_owned()));
+    }
     vec![if row.set.is_some() {
         Summary { may_retry: true, unblocking: row.set.clone(), ..row }
     } else {
@@ -142,6 +157,9 @@ fn judge_expectations(facts: Facts<'_>) -> Judged {
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
+    if let Some(at) = leaving_since(clues.facts) {
+        return Some(Since { at, or_earlier: true });
+    }
     let Some(first) = silences(clues.facts).into_iter().find(|of| of.seconds.is_some()) else {
         let job = missed(clues.facts).into_iter().next()?;
         let now = clues.facts.sample.taken_at;

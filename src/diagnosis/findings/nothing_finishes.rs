@@ -37,7 +37,8 @@ fn judge(facts: Facts<'_>) -> Judged {
 fn judge_leases(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(running) = facts.at_work() else { return Judged::unread(&s.counts.running) };
-    let figure = counted(running, "job");
+    let hung = facts.hung_leases().len() as u64;
+    let figure = counted(running + hung, "job");
     let causes = facts.causes();
     let Some((cause, stall)) = causes.first().and_then(|cause| Some((cause, cause.stall?))) else {
         return Judged::good(figure);
@@ -53,6 +54,9 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     let mut evidence = Vec::from_iter(are_gone.then(|| START_WORKERS.to_owned()));
     evidence
         .extend([format!("{figure} running, none finished for {}", age(stall.seconds)), facts.waiting()]);
+    if hung > 0 {
+        evidence.push(s.quality_of_leases().counted(hung, "expired lease"));
+    }
     evidence.extend(restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe));
     let title = are_gone.then_some("the workers have probably gone");
     let judged =

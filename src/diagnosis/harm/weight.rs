@@ -35,7 +35,14 @@ impl WorkRecord {
         let do_all_die = self.deaths_in_a_row.is_some_and(|jobs| jobs >= DEATHS_IN_A_ROW);
         let is_steady_loss = self.death_share_of_hour.is_some_and(|share| share >= LOSS_SHARE);
         let has_never_succeeded = self.deaths_without_success >= LAST_JOBS && self.is_last_failure_recent();
-        (do_all_die || is_steady_loss || has_never_succeeded) && !self.is_paused
+        (do_all_die || is_steady_loss || has_never_succeeded || self.jobs_failing_again > 0)
+            && !self.is_paused
+    }
+
+    /// Whether so many jobs fail that it's a warning, and it's unknown how many succeed beside them.
+    pub(crate) fn may_all_fail(&self) -> bool {
+        let are_many = self.probable_failed_share >= Some(PROBABLE_SHARE);
+        are_many && self.failed_share.is_none() && !self.is_paused
     }
 
     /// `None` if no more jobs fail than on any day.

@@ -1,6 +1,7 @@
 //! The one judgement of a lease, and the counts and rows that follow from it.
 
 pub(crate) mod counts;
+mod hung;
 pub(super) mod lost_runs;
 pub(super) mod next_step;
 pub(super) mod rescue;

@@ -9,7 +9,7 @@ use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use super::uncompared::uncompared_runs;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::rule::summary::{StuckJobs, Summary};
+use crate::diagnosis::rule::summary::{NextStep, StuckJobs, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Holder, Lease, Quality, Served, WorkerEvidence};
 use crate::text::{age, counted};
@@ -150,7 +150,11 @@ pub(in crate::diagnosis) fn standstill(facts: Facts<'_>, row: Summary) -> Vec<Su
     if leases.is_empty() {
         return vec![row];
     }
-    vec![Summary { stuck: Some(collect(&leases, false)), ..with_step(facts, &leases, row) }]
+    let mut row = Summary { stuck: Some(collect(&leases, false)), ..with_step(facts, &leases, row) };
+    if !facts.hung_leases().is_empty() {
+        row.step = Some(NextStep::restart_workers());
+    }
+    vec![row]
 }
 
 fn queue_with_most(leases: &[&Lease], served: Served) -> Option<String> {

@@ -14,7 +14,10 @@ pub(super) fn with_failures(facts: Facts<'_>, name: &str, failed: Option<&Failed
         ..WorkRecord::default()
     };
     let has_failures = |of: &&FailedJobs| {
-        of.recent.failed + of.in_a_row.failed > 0 || of.surge.is_some() || of.without_any_success.is_some()
+        of.recent.failed + of.in_a_row.failed > 0
+            || of.surge.is_some()
+            || of.without_any_success.is_some()
+            || of.failing_again.is_some()
     };
     let Some(of) = failed.filter(has_failures) else { return record };
     let share = |of: JobShare| of.failed as f64 / of.jobs.max(LAST_JOBS) as f64;
@@ -25,6 +28,7 @@ pub(super) fn with_failures(facts: Facts<'_>, name: &str, failed: Option<&Failed
     record.probable_failed_share =
         of.surge.filter(|surge| !surge.is_too_early).and_then(|surge| surge.failed_share);
     record.deaths_without_success = of.without_any_success.map_or(0, |deaths| deaths.failed);
+    record.jobs_failing_again = of.failing_again.filter(|it| !it.is_too_early).map_or(0, |it| it.jobs);
     record.last_failure_s = Some(of.last_failure_s + read_ago_s(facts));
     record.failure_gap_s = of.failure_gap_s;
     record

@@ -28,7 +28,7 @@ pub(super) fn find(facts: Facts<'_>) -> Obstacles {
         why_workers_idle: why_probably_unserved(facts),
         is_first_overtaken: activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken),
         do_jobs_only_start: do_jobs_only_start(facts, limit_s),
-        stall: if facts.at_work() > Some(0) { without_end(facts) } else { without_start(facts) },
+        stall: stall(facts),
         failed_first: facts.failed_first().map(|failed| FirstFailures {
             jobs: failed.jobs,
             quality: Quality::of_list(failed.more),
@@ -45,6 +45,18 @@ fn do_jobs_only_start(facts: Facts<'_>, limit_s: f64) -> bool {
     };
     facts.ago_s(since) > limit_s
         && (!facts.leases().is_empty() || (last_start - since).as_seconds_f64() > limit_s)
+}
+
+fn stall(facts: Facts<'_>) -> Option<Stall> {
+    if facts.at_work() > Some(0) {
+        return without_end(facts);
+    }
+    if !facts.hung_leases().is_empty()
+        && let Some(hang) = without_end(facts).filter(|stall| stall.kind != StallKind::Undated)
+    {
+        return Some(hang);
+    }
+    without_start(facts)
 }
 
 fn without_start(facts: Facts<'_>) -> Option<Stall> {

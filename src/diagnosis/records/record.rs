@@ -185,6 +185,9 @@ pub(crate) struct WorkRecord {
     /// Of a type in a table that keeps successes: the last hour's jobs that have failed for good, if none has succeeded.
     #[serde(skip)]
     pub deaths_without_success: u64,
+    /// Of a type: the jobs that have each failed several times, if they're a few and none has succeeded since.
+    #[serde(skip)]
+    pub jobs_failing_again: u64,
     /// Of the last jobs. `None` if few jobs failed, or if the successes of their time aren't known.
     pub failed_share: Option<f64>,
     /// The same, if those failures are spread over minutes.

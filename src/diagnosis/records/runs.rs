@@ -22,16 +22,19 @@ pub(super) fn find<'a>(facts: Facts<'a>, judge: &mut LeaseJudge<'a>) -> Vec<Runs
         let runs = all.entry(&lease.job_type).or_insert_with(|| of_type(facts, &lease.job_type));
         runs.leases += u64::from(!facts.is_forgotten(lease));
     }
+    let hung = BTreeSet::from_iter(facts.hung_leases().into_iter().map(|lease| lease.id.as_str()));
     for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
         let runs = all.entry(&lease.job_type).or_insert_with(|| of_type(facts, &lease.job_type));
+        let is_hung = hung.contains(lease.id.as_str());
         match judge.standing(lease) {
             Standing::Long(_) => runs.overrun += 1,
+            Standing::Expired if is_hung => runs.overrun += 1,
             Standing::Expired | Standing::Orphaned(_) => {
                 runs.abandoned += u64::from(facts.is_awaited(lease))
             }
             Standing::Normal | Standing::Undated => {}
         }
-        if is_live(facts, lease, waits.longest_free_s) {
+        if is_hung || is_live(facts, lease, waits.longest_free_s) {
             let run_s = lease.known_run_s(facts.sample.taken_at).unwrap_or(0.0);
             runs.live += 1;
             runs.old += u64::from(run_s > JUST_NOW_S);

@@ -173,7 +173,7 @@ fn may_have_type(cause: &Cause, job_type: &str) -> bool {
     job_type.is_empty() || cause.types > 1 || cause.job_type == job_type
 }
 
-fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
+pub(in crate::diagnosis) fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
     may_have_type(cause, &row.subject)
         && row.error.as_ref().is_some_and(|error| fits_pattern(error, &cause.cause))
 }

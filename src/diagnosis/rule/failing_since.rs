@@ -11,20 +11,24 @@ impl Clues<'_> {
     pub(in crate::diagnosis) fn failing_since(&self, job_type: Option<&str>) -> Option<Since> {
         let failures = self.facts.failures_of(job_type)?;
         let mut since = Since { or_earlier: failures.or_earlier, ..self.ago(failures.since_s)? };
+        // A final failure comes after all attempts of its job.
+        let mut may_be_older =
+            failures.is_by_record || self.facts.failed_jobs(job_type).is_some_and(|of| of.may_be_older);
         if let Some(rebuilt) = self.most_fail_since(job_type) {
             // A steady loss is older than the moment from which most jobs have failed.
             let is_better = !rebuilt.or_earlier && !failures.is_by_record;
             if is_better || rebuilt.at < since.at {
                 since = rebuilt;
+                may_be_older = false;
             }
         }
         if since.or_earlier
             && let Some(deaths) = self.lasting_deaths(job_type)
             && deaths.since < since.at
         {
-            since = Since { at: deaths.since, or_earlier: deaths.or_earlier };
+            since = Since { at: deaths.since, or_earlier: true };
         }
-        Some(since)
+        Some(Since { or_earlier: since.or_earlier || may_be_older, ..since })
     }
 
     fn most_fail_since(&self, job_type: Option<&str>) -> Option<Since> {

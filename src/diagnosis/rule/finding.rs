@@ -388,6 +388,8 @@ pub struct Judged {
     pub(in crate::diagnosis) case: Case,
     /// Whether the table of culprits blames it for the jobs that wait.
     pub(in crate::diagnosis) is_cause: bool,
+    /// Whether it only follows from the problem of the jobs that wait. It then comes after that, and folds under it.
+    pub(in crate::diagnosis) is_consequence: bool,
     /// Whether it's about another named queue than the worst, and so explains nothing there.
     pub(in crate::diagnosis) is_elsewhere: bool,
     /// Whether it only counts what has happened, and that has stopped.
@@ -442,6 +444,7 @@ impl Judged {
             gap: None,
             case: Case::default(),
             is_cause: false,
+            is_consequence: false,
             is_elsewhere: false,
             is_over: false,
             is_flood: false,

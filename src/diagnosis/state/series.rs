@@ -239,12 +239,19 @@ impl Series {
         let stretch_of = |time: f64| (at.as_secs_f64() - time).max(0.0) / Stretch::SECONDS;
         let (first, end) = (stretch_of(to) as usize, stretch_of(from).ceil() as usize);
         let stretches = past.value()?.stretches.iter().take(end).skip(first);
+        // A failed attempt was a claim and held a lease, so without it a zero is no figure.
+        let counts_attempts = matches!(curve, Curve::Failed | Curve::Claimed | Curve::Held);
+        let is_zero_known =
+            !counts_attempts || !past.value()?.may_lack_failures(first as f64 * Stretch::SECONDS);
+        let is_known = |value: &f64| is_zero_known || *value > 0.0;
         let of: fn(&Stretch) -> Option<u64> = match curve {
             Curve::Ready | Curve::OldestReady if !self.past_meets_present() => return None,
             Curve::OldestReady => {
                 return stretches.filter_map(|s| s.oldest_s).max().map(|seconds| seconds as f64);
             }
-            Curve::Held => return stretches.filter_map(|s| s.running).max().map(|jobs| jobs as f64),
+            Curve::Held => {
+                return stretches.filter_map(|s| s.running).max().map(|jobs| jobs as f64).filter(is_known);
+            }
             Curve::Ready => return stretches.filter_map(|s| s.waiting).max().map(|jobs| jobs as f64),
             Curve::Arrived => |s| s.arrived,
             Curve::Done => |s| s.done,
@@ -253,6 +260,7 @@ impl Series {
             _ => return None,
         };
         mean(&stretches.filter_map(of).map(|jobs| jobs as f64 / Stretch::SECONDS).collect::<Vec<_>>())
+            .filter(is_known)
     }
 
     /// Whether the rebuilt backlog ends about where the first sample begins. If not, the two count different jobs, and
@@ -511,6 +519,21 @@ mod tests {
             series.push(&sample, None, Duration::from_secs(second));
         }
         series.rebuilt_past().unwrap().0.stretches[0].waiting.is_some()
+    }
+
+    #[test]
+    fn rebuilt_claims_are_blank_where_failed_attempts_may_be_missing() {
+        let claims = |done, lacks_failures, overwritten_s| {
+            let stretches = vec![Stretch { done: Some(done), failed: Some(0), ..Stretch::default() }; 12];
+            let past = Rebuilt { stretches, lacks_failures, overwritten_s, ..Rebuilt::default() };
+            let mut series = Series::default();
+            series.set_past(Reading::exact(past, Sample::default().taken_at), Duration::ZERO);
+            [-10.0, -50.0].map(|from| series.rebuilt(Curve::Claimed, from, from + 5.0))
+        };
+        assert_eq!(claims(0, false, None), [Some(0.0); 2]);
+        assert_eq!(claims(0, true, None), [None; 2]);
+        assert_eq!(claims(0, false, Some(30.0)), [None, Some(0.0)]);
+        assert_eq!(claims(5, true, None), [Some(1.0); 2]);
     }
 
     #[test]

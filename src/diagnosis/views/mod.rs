@@ -1,5 +1,6 @@
 //! The assessment in the shapes that commands and lists show.
 
+pub(crate) mod cause_start;
 pub mod check;
 pub(crate) mod found_tables;
 pub(crate) mod queue_row;

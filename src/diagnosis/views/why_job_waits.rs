@@ -12,6 +12,7 @@ use crate::diagnosis::leases::second_run;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::{StopsClaims, Verdict};
 use crate::diagnosis::rule::remedy::can_run_overdue;
+use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, describe_locker};
 use crate::diagnosis::state::limits::held_s;
 use crate::diagnosis::state::workers::presence::why_probably_no_worker;
@@ -392,13 +393,14 @@ pub fn is_growing(cause: &Cause, now: DateTime<Utc>) -> bool {
 /// `3 types, since 13:02, still growing`. `clock` formats a time.
 pub fn describe_cause(
     cause: &Cause,
+    start: Option<Since>,
     now: DateTime<Utc>,
     clock: impl Fn(DateTime<Utc>) -> String,
 ) -> String {
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
-    let or_earlier = if cause.began_earlier { " or earlier" } else { "" };
-    let since =
-        cause.first.map_or_else(String::new, |first| format!(", since {}{or_earlier}", clock(first)));
+    let since = start.map_or_else(String::new, |start| {
+        format!(", since {}{}", clock(start.at), if start.or_earlier { " or earlier" } else { "" })
+    });
     let last = cause.newest().map_or_else(String::new, |last| match is_growing(cause, now) {
         true => ", still growing".to_owned(),
         false => format!(", last {}", ago((now - last).as_seconds_f64())),

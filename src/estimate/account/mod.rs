@@ -18,4 +18,4 @@ pub(super) use done_rate::DoneSources;
 pub(super) use job_counts::JobCounts;
 pub(super) use rollbacks::Rollbacks;
 pub(super) use traffic::traffic;
-pub(super) use vanished::Vanished;
+pub(super) use vanished::{MOST_TRIES, Vanished};

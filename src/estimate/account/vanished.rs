@@ -18,7 +18,7 @@ use crate::queue::SinceVacuum;
 
 const MINUTE_S: f64 = 60.0;
 /// A job with more tries than this may only have been put off.
-const MOST_TRIES: i64 = 5;
+pub(in crate::estimate) const MOST_TRIES: i64 = 5;
 
 #[derive(Default)]
 pub(in crate::estimate) struct Vanished {
@@ -100,6 +100,12 @@ impl Vanished {
     /// About this many jobs succeeded since the sample before.
     pub(in crate::estimate) fn just_succeeded(&self) -> Option<f64> {
         self.steps.back().map(Step::succeeded)
+    }
+
+    /// The jobs that have left as if they had succeeded, in up to this time.
+    pub(in crate::estimate) fn departures(&self, seconds: f64) -> SeenSuccesses {
+        let sum = self.sum(seconds);
+        SeenSuccesses { jobs: sum.succeeded(), seconds: sum.seconds }
     }
 
     /// The successes of all types in up to this time, by the best evidence. `None` if nothing shows them.

@@ -15,7 +15,7 @@ use super::jobs::logged_failures;
 use super::recent::start;
 use super::{History, time};
 use crate::estimate::relapse::{Ended, HEALTHY_FOR_S, start_of_relapse};
-use crate::model::constants::{FEW_FAILED, LAST_JOBS};
+use crate::model::constants::{FEW_FAILED, JUST_NOW_S, LAST_JOBS};
 use crate::model::{FailingSince, Rebuilt, Stretch, Tally, TypeHour, TypeStretch};
 use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, OpenJobs, Outcome};
 
@@ -119,6 +119,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
         types: history.as_ref().map_or_else(Vec::new, History::hours_of_types),
         stretches,
         lacks_failures,
+        overwritten_s: history.as_ref().and_then(History::overwritten_s),
         cut_at_s: (reach_s < HOUR_S).then_some(reach_s),
         gap: done_reach_s
             .is_none()
@@ -181,6 +182,13 @@ impl History {
         !has_all_rows || deaths().chain(retries()).any(|end| end.at.is_none())
     }
 
+    /// The age of the oldest job that is retried, and has lost the times of its earlier attempts.
+    fn overwritten_s(&self) -> Option<f64> {
+        let retried =
+            self.ends.types.iter().flat_map(|of| &of.retried).filter(|end| !self.is_first_attempt(end));
+        retried.map(|end| end.due.map_or(HOUR_S, |created| self.ago_s(created))).max_by(f64::total_cmp)
+    }
+
     /// For the queue, and for the types that failed last.
     fn failing(&self, reach_s: f64, done_reach_s: Option<f64>) -> Vec<FailingSince> {
         let all = &self.ends.types;
@@ -212,6 +220,7 @@ impl History {
             ends.retain(|end| !end.has_failed() || time(end) > start - HEALTHY_FOR_S);
         }
         let (mut lead, mut best, mut since_s) = (0, 0, None::<f64>);
+        let mut is_first_attempt = true;
         let known_s = match done_reach_s {
             Some(seconds) if seconds >= HOUR_S => self.oldest_success_s().unwrap_or(0.0).max(HOUR_S),
             seconds => seconds.unwrap_or(reach_s),
@@ -227,6 +236,7 @@ impl History {
             lead += if end.has_failed() { 1 } else { -1 };
             if lead > best {
                 (best, since_s) = (lead, Some(ago_s));
+                is_first_attempt = self.is_first_attempt(end);
             }
         }
         let since_s = since_s?;
@@ -242,10 +252,15 @@ impl History {
         }
         retried.sort_by(|a, b| b.total_cmp(a));
         let tried_s = retried.get(RANK - 1).or(retried.last()).copied().unwrap_or(0.0);
+        let began_s = tried_s.min(success_s.unwrap_or(f64::INFINITY)).max(since_s);
+        let is_overwritten =
+            !is_first_attempt && success_s.is_none_or(|ago_s| ago_s - began_s > JUST_NOW_S);
         Some(FailingSince {
             job_type: None,
-            since_s: tried_s.min(success_s.unwrap_or(f64::INFINITY)).max(since_s),
-            or_earlier: may_be_chance || success_s.is_none() && since_s + TOGETHER_S >= reach_s,
+            since_s: began_s,
+            or_earlier: may_be_chance
+                || is_overwritten
+                || success_s.is_none() && since_s + TOGETHER_S >= reach_s,
         })
     }
 }

@@ -18,7 +18,7 @@ use crate::queue::{End, EndsOfType, Outcome};
 const SHORTEST_RECORD_S: f64 = 600.0;
 /// A job that has failed this often is unlikely to succeed with its next retry. If it fails again, it counts from its
 /// creation. Otherwise, a few jobs that back off for days would always be among the last.
-const LASTING_ATTEMPTS: i64 = 3;
+pub(super) const LASTING_ATTEMPTS: i64 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum JobResult {
@@ -33,6 +33,8 @@ pub(super) struct JobEnd {
     pub result: JobResult,
     /// Of its success, or of its first failure.
     pub ago_s: f64,
+    /// Whether `ago_s` is known to be the time of its first attempt.
+    pub is_first_attempt: bool,
     /// Of its last attempt, if that's known.
     pub last_s: Option<f64>,
     /// Whether the successes of its time are known.
@@ -74,6 +76,7 @@ impl History {
                 && let Some(later) = places.get(&end.job).and_then(|place| jobs.get_mut(*place))
             {
                 if later.has_failed() {
+                    later.is_first_attempt |= self.is_first_attempt(end);
                     later.ago_s = later.ago_s.max(ago_s);
                     later.last_s = Some(later.last_s.map_or(ago_s, |last_s| last_s.min(ago_s)));
                     later.has_share = true;
@@ -86,6 +89,7 @@ impl History {
             jobs.push(JobEnd {
                 result: if end.has_failed() { JobResult::Failed } else { JobResult::Succeeded },
                 ago_s,
+                is_first_attempt: self.is_first_attempt(end),
                 last_s: Some(ago_s),
                 has_share: true,
                 id: end.job,
@@ -105,6 +109,11 @@ impl History {
         }
         jobs.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
         jobs
+    }
+
+    /// Whether no attempt of this job can be missing from the record before this end.
+    pub(super) fn is_first_attempt(&self, end: &End) -> bool {
+        end.attempts == 1 || self.ends.record.has_retries
     }
 
     /// The listed failed jobs, without those that a whole record has too, perhaps under other ids.
@@ -160,6 +169,7 @@ impl History {
             result: if is_lasting && first.is_some() { JobResult::Failed } else { JobResult::Retried },
             // Any recent success speaks against a failure without a time.
             ago_s: first.map_or(STOPPED_AFTER_S, |at| self.ago_s(at)),
+            is_first_attempt: end.attempts == 1 || end.first_failed > Some(self.began),
             last_s: end.at.filter(|_| end.outcome != Outcome::RunsAgain).map(|at| self.ago_s(at)),
             has_share: is_in_reach,
             id: end.job,

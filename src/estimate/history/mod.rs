@@ -18,21 +18,26 @@
 //! | `shares` | the share of failures, where successes are known |
 //! | `unbroken_ids` | the failures beside which no success can have been deleted |
 //! | `surge` | the other failures, against the jobs that were seen to go |
+//! | `seen_successes`, `total_failure` | the failures beside which watching has shown no success |
+//! | `failing_again` | the few jobs of a type that fail again and again |
 //! | `hour` | the last hour, from one deeper read when a dashboard opens |
 //!
 //! A watch leaves out the attempts that releases have ended (`releases`).
 
 mod failed_first;
+mod failing_again;
 mod held_failures;
 mod hour;
 mod in_a_row;
 mod jobs;
 mod recent;
+mod seen_successes;
 mod shares;
 mod sums;
 mod surge;
 #[cfg(test)]
 mod tests;
+mod total_failure;
 mod unbroken_ids;
 
 use std::collections::HashMap;

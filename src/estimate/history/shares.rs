@@ -19,7 +19,7 @@ use super::surge::Past;
 use crate::config::ignore::OF_FAILURES;
 use crate::model::constants::{
     BROKEN_IS_OVER_S, BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED,
-    LAST_JOBS, MISSING_IDS, SHARE_MARGIN, STOPPED_AFTER_S,
+    JUST_NOW_S, LAST_JOBS, MISSING_IDS, SHARE_MARGIN, STOPPED_AFTER_S,
 };
 use crate::model::{FailedJobs, JobShare, LastJobs, Sample, Served};
 use crate::queue::LISTED_JOBS;
@@ -65,10 +65,7 @@ impl History {
             if has_failures && !of.is_of_other_types() {
                 last.types.insert(of.job_type.clone(), failed);
             }
-            let is_ignored = OF_FAILURES.iter().any(|name| sample.ways.ignores_type(name, &of.job_type));
-            let is_paused =
-                sample.pauses.value().into_iter().flatten().any(|pause| pause.covers(&of.job_type));
-            if !is_ignored && !is_paused && !is_recurring {
+            if counts_for_queue(sample, &of.job_type) && !is_recurring {
                 all.extend(jobs);
                 if let Some(name) =
                     of.named_queue.as_deref().filter(|_| sample.ways.workers_serve == Served::Queue)
@@ -105,7 +102,7 @@ impl History {
             return self.reach_s();
         }
         let failed = self.ends.types.iter().flat_map(|of| &of.failed);
-        if self.ends.types.iter().map(|of| of.retried.len()).sum::<usize>() >= LISTED_JOBS {
+        if self.are_retries_cut() {
             // They're listed by their next attempt, so no time is covered.
             return Some(0.0);
         }
@@ -146,6 +143,12 @@ impl History {
         }
         false
     }
+}
+
+/// Whether a type's failures are neither ignored nor paused.
+pub(super) fn counts_for_queue(sample: &Sample, job_type: &str) -> bool {
+    let is_ignored = OF_FAILURES.iter().any(|name| sample.ways.ignores_type(name, job_type));
+    !is_ignored && !sample.pauses.value().into_iter().flatten().any(|pause| pause.covers(job_type))
 }
 
 /// The failures of a single type are in that type's own share.
@@ -217,6 +220,15 @@ fn lasting(jobs: &[JobEnd]) -> Option<JobShare> {
     Some(if earlier.reaches(FAILING_SHARE, 2) { share(&jobs[..=last]) } else { earlier })
 }
 
+/// Whether the first of the failures since the last success may have had earlier attempts, of which no time is left.
+fn may_be_older(jobs: &[JobEnd]) -> bool {
+    let in_a_row = jobs.iter().take_while(|job| job.has_failed()).count();
+    let Some(first) = jobs[..in_a_row].last() else { return false };
+    let follows_success =
+        jobs.get(in_a_row).is_some_and(|success| success.ago_s - first.ago_s <= JUST_NOW_S);
+    !first.is_first_attempt && !follows_success
+}
+
 fn median_gap_s(jobs: &[JobEnd]) -> Option<f64> {
     let last: Vec<&JobEnd> = jobs.iter().filter(|job| job.has_failed()).take(LAST_JOBS as usize).collect();
     let mut gaps: Vec<f64> = last.windows(2).map(|pair| pair[1].ago_s - pair[0].ago_s).collect();
@@ -244,6 +256,8 @@ fn count(jobs: &[JobEnd], past: Past) -> FailedJobs {
         in_a_row: since_last_success(&known),
         has_success: known.iter().any(|job| !job.has_failed()),
         without_any_success: None,
+        failing_again: None,
+        may_be_older: may_be_older(jobs),
         surge: if lacks_share { past.surge(jobs) } else { None },
     }
 }

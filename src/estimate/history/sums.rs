@@ -2,9 +2,12 @@
 
 use chrono::{DateTime, Utc};
 
+use super::seen_successes::SeenSuccesses;
 use super::surge::weigh_surges;
+use super::total_failure::TotalFailures;
 use super::{History, NEWEST, time};
 use crate::estimate::account::{RecordedRate, Vanished};
+use crate::estimate::runs::EndedRun;
 use crate::estimate::times::seconds_before;
 use crate::model::{Attempts, ByType, FailedFirst, LastJobs, Reading, Sample, Served, Trouble};
 use crate::queue::{End, Ends, EndsOfType, timings};
@@ -24,6 +27,8 @@ pub(in crate::estimate) struct Sums {
     /// Several jobs have ended that became due after this time.
     pub served_after: Option<DateTime<Utc>>,
     last_jobs: Reading<LastJobs>,
+    seen: SeenSuccesses,
+    total_failures: TotalFailures,
 }
 
 impl Sums {
@@ -45,6 +50,13 @@ impl Sums {
                 history.unbroken_from = history.find_unbroken_ids(last_id);
                 let jobs: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
                 let attempts = history.attempts(&jobs);
+                self.total_failures.are_retries_cut = history.are_retries_cut();
+                self.total_failures.types.clear();
+                for (of, jobs) in history.ends.types.iter().zip(&jobs) {
+                    if !attempts.has_successes && !of.is_of_other_types() {
+                        self.total_failures.types.push(history.failed_of_type(of, jobs));
+                    }
+                }
                 self.recorded_rate = attempts.rates().map(|rates| RecordedRate {
                     rate: Reading::estimate(rates.done, at),
                     is_partial: !rates.is_whole,
@@ -110,7 +122,16 @@ impl Sums {
 
     /// The jobs that have succeeded within this time of the last read.
     pub(in crate::estimate) fn succeeded_within(&self, seconds: f64) -> u64 {
-        self.types().iter().flat_map(|of| self.successes(of, seconds)).map(End::jobs).sum()
+        self.succeeded_among(self.types().iter(), seconds)
+    }
+
+    /// The same for some of the types.
+    pub(in crate::estimate) fn succeeded_among<'a>(
+        &self,
+        types: impl Iterator<Item = &'a EndsOfType>,
+        within_s: f64,
+    ) -> u64 {
+        types.flat_map(|of| self.successes(of, within_s)).map(End::jobs).sum()
     }
 
     /// The same for the jobs of one type that had become due by then.
@@ -144,10 +165,28 @@ impl Sums {
     }
 
     /// `sample` has everything else.
-    pub(in crate::estimate) fn last_jobs(&self, sample: &Sample, vanished: &Vanished) -> Reading<LastJobs> {
+    pub(in crate::estimate) fn last_jobs(
+        &mut self,
+        sample: &Sample,
+        vanished: &Vanished,
+        runs: Vec<EndedRun>,
+    ) -> Reading<LastJobs> {
         let mut reading = self.last_jobs.clone();
-        if let Some(last) = reading.current_mut() {
+        let Some(history) = &self.history else { return reading };
+        if self.attempts.current().is_some_and(|attempts| attempts.has_successes) {
+            self.seen = SeenSuccesses::default();
+        } else {
+            self.seen.add(sample, &history.ends.types, runs, vanished.just_succeeded());
+        }
+        if reading.is_unread() {
+            self.total_failures.forget();
+        }
+        if let Some(read_at) = reading.at()
+            && let Some(last) = reading.current_mut()
+        {
             weigh_surges(last, sample, vanished);
+            self.total_failures.add_shares(last, read_at, sample, &self.seen);
+            history.add_failing_again(last, read_at, sample, &self.seen);
         }
         reading
     }

@@ -435,3 +435,19 @@ fn failures_are_at_the_front_only_if_the_first_job_is_among_them_and_none_was_mo
     assert_eq!(failed_first(&[90.0, 80.0], 1), None);
     assert_eq!(failed_first(&[130.0, 100.0], 1), None);
 }
+
+#[test]
+fn a_start_from_a_later_attempt_is_a_bound_unless_a_success_came_just_before() {
+    for (attempts, success_s, is_bound) in [(1, 400.0, false), (5, 400.0, true), (5, 295.0, false)] {
+        let mut table = ends(30, Outcome::Failed, 0.0, 10.0);
+        table.iter_mut().for_each(|end| end.attempts = attempts);
+        table.extend(ends(100, Outcome::Succeeded, success_s, 10.0));
+        let history = History::new(read(&table, NOW, ROWS, None));
+        assert_eq!(failed(&history).unwrap().may_be_older, is_bound, "{attempts}, {success_s}");
+        assert_eq!(
+            hour(&table, &OpenJobs::default()).failing[0].or_earlier,
+            is_bound,
+            "{attempts}, {success_s}"
+        );
+    }
+}

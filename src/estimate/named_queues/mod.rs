@@ -23,7 +23,7 @@ use self::watched::{Look, Rows, Watched};
 use super::history::Sums;
 use super::pace::oldest_in_turn_s;
 use super::proof::LastWork;
-use super::shrinking::{Backlog, rate_of_runs, recorded_rate};
+use super::shrinking::{Backlog, done_on_record, rate_of_runs, recorded_rate};
 use super::times::{seconds_before, seconds_between};
 use crate::config::Thresholds;
 use crate::model::constants::{SAME_AGE_S, STOPPED_AFTER_S, TYPES_ARE_OLD_S};
@@ -39,6 +39,8 @@ pub(super) struct Context<'a> {
     pub ends: &'a Sums,
     pub inflow: Option<&'a Inflow>,
     pub limits: &'a Thresholds,
+    /// Jobs per second that get done in the whole table, at most.
+    pub most_done: Option<f64>,
     /// When a person last retried or released jobs.
     pub put_back_at: Option<DateTime<Utc>>,
     /// Whether waiting jobs have lately left the table without running.
@@ -178,14 +180,21 @@ fn follow_backlog(
     if context.are_jobs_dropped {
         watched.shrinking.forget_counts();
     }
+    let ends = record.of_queue(name);
+    let most_done = match record.attempts.zip(ends).filter(|_| look.is_record_complete) {
+        Some((attempts, ends)) => Some(done_on_record(attempts, context.ends, ends.types.iter().copied())),
+        // This queue may delete its successes, while others keep them.
+        None if record.attempts.is_some_and(|attempts| attempts.is_whole) => None,
+        None => context.most_done,
+    };
     let backlog = Backlog {
+        most_done,
         at: look.at,
         ready: (look.is_whole && !rows.is_estimate).then_some(rows.ready),
         oldest_s: rows.first_due.map(|due| seconds_between(due, look.at)),
         has_any_left: watched.has_front_moved,
         inflow: context.inflow.map(|all| all.by_named_queue.get(name).copied().unwrap_or(0.0)),
     };
-    let ends = record.of_queue(name);
     let done_in_turn = |_| {
         let Some(due_by) = rows.first_late_due.or(rows.first_due) else { return 0.0 };
         let due_by = due_by + TimeDelta::seconds(1);

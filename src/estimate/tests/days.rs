@@ -78,7 +78,9 @@ fn pages_in_a_day(hours: [i64; 4], keeps_done: bool, level_of_failures: Level) -
     // Twenty such jobs take ten minutes.
     day.fault(Workers::Fail("rare"), level_of_failures, 14 * MINUTE);
     day.ordinary_hours(hours[2]);
-    day.fault(Workers::Fail("common"), level_of_failures, 6 * MINUTE);
+    if keeps_done {
+        day.fault(Workers::Fail("common"), level_of_failures, 6 * MINUTE);
+    }
     day.ordinary_hours(hours[3]);
     day.pages
 }
@@ -89,6 +91,6 @@ fn a_stoppage_and_two_broken_types_page_three_times() {
 }
 
 #[test]
-fn failures_only_warn_where_successes_are_deleted() {
+fn a_quick_and_rare_type_only_warns_where_successes_are_deleted() {
     assert_eq!(pages_in_a_day(effort(SHORT_DAY, WHOLE_DAY), false, Level::Warn), 1);
 }

@@ -292,7 +292,7 @@ impl Day {
             }
             has_paged |= pages;
             self.struggling_page_in_time(fault, began)?;
-            // Where successes are deleted, failures only warn.
+            // Where successes are deleted, failures may only warn.
             if self.many_failed_at(fault, since).is_some_and(|at| self.model.now > at + MINUTE)
                 && self.model.setting.shows_successes()
                 && verdict.level < Level::Warn

@@ -3,7 +3,9 @@
 mod agreement;
 mod culprits;
 mod days;
+mod deleted;
 mod generated;
+mod incidents;
 mod keys;
 mod model;
 mod named_pages;

@@ -15,7 +15,7 @@ use crate::diagnosis::{Assessment, Diagnosis, Problem};
 use crate::diagnosis::{FINDINGS, Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::export::metrics::render;
-use crate::model::{JobState, Limits, LinkState, Reading, Sample, Served, Trouble};
+use crate::model::{JobState, Limits, LinkState, Reading, Sample, Served, Trouble, WorkerSessions};
 use crate::queue::Ends;
 
 /// The pacer lets no such read rest for longer.
@@ -31,6 +31,8 @@ pub(super) struct Watcher {
     pub(super) outages: Outages,
     /// Whether its own worker runs beside the others.
     pub(super) drains: bool,
+    /// When the workers' only session began, if they keep one.
+    pub(super) session_began: Option<i64>,
     limits: Vec<Limits>,
     ends_read_at: Option<i64>,
     failed_at_last_read: u64,
@@ -46,6 +48,7 @@ impl Watcher {
             transcript: None,
             outages: Outages::default(),
             drains: false,
+            session_began: None,
             limits: Vec::new(),
             ends_read_at: None,
             failed_at_last_read: 0,
@@ -94,6 +97,17 @@ impl Watcher {
         if world.named_queues != [None] {
             followed.ways.workers_serve = Served::Queue;
         }
+        if world.setting.replaces_rows {
+            followed.ways.retry_adds_row = true;
+            followed.ways.rescue =
+                toml::from_str("by = 'claim'\non_failure = 'replaces'").map(Some).unwrap();
+        }
+        if let Some(began) = self.session_began {
+            let sessions =
+                WorkerSessions { workers: 1, first_started: Some(at(began)), ..WorkerSessions::default() };
+            followed.activity.sessions = Reading::exact(sessions, at(now));
+        }
+        followed.last_give_up_s = world.log.give_up.map(|then| (now - then) as f64);
         followed.ends = self.read_ends(world);
         followed.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
         self.estimator.follow(&mut sample, followed, &Thresholds::default());

@@ -220,7 +220,10 @@ impl World {
     }
 
     fn id_gaps(&self) -> Option<IdGaps> {
-        if self.setting.keeps_done || self.retried().count() as u64 + self.failed < 20 {
+        if self.setting.keeps_done
+            || self.setting.replaces_rows
+            || self.retried().count() as u64 + self.failed < 20
+        {
             return None;
         }
         let mut ids: Vec<i64> =

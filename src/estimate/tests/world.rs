@@ -46,6 +46,8 @@ pub(super) struct Setting {
     pub(super) is_estimated: bool,
     /// Whether an insert replaces the due time of a waiting job, once 15 wait.
     pub(super) upserts: bool,
+    /// Whether a retry is a new row, which doesn't show that its job has failed.
+    pub(super) replaces_rows: bool,
     /// With 0, no lease is ever seen.
     pub(super) run_s: i64,
     /// Nobody takes a job over when its lease has ended.
@@ -110,6 +112,7 @@ pub(super) struct Log {
     pub(super) changes: Vec<i64>,
     /// The last release of lost jobs.
     pub(super) release: Option<i64>,
+    pub(super) give_up: Option<i64>,
 }
 
 #[derive(Clone)]
@@ -203,6 +206,22 @@ impl World {
 
     pub(super) fn purge(&mut self, jobs: usize) {
         self.jobs.drain(..jobs);
+    }
+
+    /// Adds a job that last failed hours ago, and is due after these seconds.
+    pub(super) fn add_retried(&mut self, attempts: i64, due_in_s: i64) {
+        // Other jobs have succeeded in between.
+        self.last_id += 50;
+        self.add(-due_in_s);
+        let job = self.jobs.last_mut().unwrap();
+        job.attempts = attempts;
+        job.failed_at = Some(self.now - 10_000);
+    }
+
+    /// Moves the first waiting jobs to the failed ones.
+    pub(super) fn give_up(&mut self, jobs: usize) {
+        self.log.give_up = Some(self.now);
+        self.failed += self.jobs.extract_if(.., |job| job.started.is_none()).take(jobs).count() as u64;
     }
 
     /// Somebody repairs the workers, and releases the jobs that they have lost.
@@ -346,7 +365,12 @@ impl World {
         }
         if fails && job.attempts < self.traffic.tries {
             job.started = None;
-            job.failed_at = Some(self.now);
+            if self.setting.replaces_rows {
+                self.last_id += 1;
+                job.id = self.last_id;
+            } else {
+                job.failed_at = Some(self.now);
+            }
             job.due = self.now + 15 * job.attempts * job.attempts;
             return;
         }

@@ -490,6 +490,9 @@ pub struct Pace {
     /// About this many waiting jobs have lately left the table without running.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dropped: Option<u64>,
+    /// Since when that has happened again and again, while no job has succeeded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leaving_since: Option<DateTime<Utc>>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
     /// Leases that pgwake saw come and go, by type.

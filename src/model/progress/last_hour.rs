@@ -44,6 +44,9 @@ pub struct Rebuilt {
     /// Whether attempts may have failed that the stretches don't count.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_failures: bool,
+    /// The same for this time only, because a job's row keeps just its last attempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overwritten_s: Option<f64>,
     pub failing: Vec<FailingSince>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub types: Vec<TypeHour>,
@@ -100,6 +103,11 @@ pub struct FailingSince {
 impl Rebuilt {
     pub(crate) fn length_s(&self) -> f64 {
         self.stretches.len() as f64 * Stretch::SECONDS
+    }
+
+    /// Whether attempts may have failed at that time that no stretch counts.
+    pub(crate) fn may_lack_failures(&self, ago_s: f64) -> bool {
+        self.lacks_failures || self.overwritten_s > Some(ago_s)
     }
 
     /// The sum of a figure. `None` if no stretch has it.

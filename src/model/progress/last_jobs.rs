@@ -49,6 +49,12 @@ pub struct FailedJobs {
     /// In a table that keeps successes: the last hour's jobs that have failed for good, if none of their type is known to have succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub without_any_success: Option<JobShare>,
+    /// Only for a type.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failing_again: Option<FailingAgain>,
+    /// Whether the first job of `in_a_row` may have failed earlier, in an attempt whose time was overwritten.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_older: bool,
     /// Failed jobs whose share isn't known, because the successes of their time aren't.
     pub surge: Option<Surge>,
 }
@@ -59,6 +65,16 @@ pub struct JobShare {
     pub failed: u64,
     /// The oldest of those failures.
     pub since_s: f64,
+}
+
+/// Jobs that have each failed several times, all since the last known success of their type.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FailingAgain {
+    pub jobs: u64,
+    pub since_s: f64,
+    /// Whether a few more seconds may show a success.
+    pub is_too_early: bool,
 }
 
 impl JobShare {

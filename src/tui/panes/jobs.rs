@@ -2,6 +2,7 @@
 
 use super::page::Page;
 use super::{events, workers};
+use crate::diagnosis::views::cause_start::start_of_cause;
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{
@@ -185,13 +186,14 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
         retrying.into_iter().chain(left_behind).reduce(|first, second| format!("{first}; {second}"));
     let at_limit = (cause.at_limit > 0)
         .then(|| format!("{} with no attempt left", quality.counted(cause.at_limit, "job")));
-    let or_earlier = if cause.began_earlier { ", or earlier" } else { "" };
+    let start = start_of_cause(cause, &ui.app.problem_rows(ui.now));
+    let first = start.map(|since| when(since.at) + if since.or_earlier { ", or earlier" } else { "" });
     page.fields([
         (if cause.given_up { "given up" } else { "failed" }, quality.counted(cause.jobs, "job")),
         ("retrying", retrying.unwrap_or_default()),
         ("at limit", at_limit.unwrap_or_default()),
         ("type", types),
-        ("first", cause.first.map(|at| when(at) + or_earlier).unwrap_or_default()),
+        ("first", first.unwrap_or_default()),
         ("last", cause.newest().map(when).unwrap_or_default()),
     ]);
     add_example(page, cause, "Newest error");

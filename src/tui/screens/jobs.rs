@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::job_types::draw_types;
+use crate::diagnosis::views::cause_start::start_of_cause;
 use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Cause, Quality, Reading};
 use crate::text::{ago, count, counted, fit_apart, width};
@@ -164,8 +165,8 @@ fn failed_title(ui: Ui<'_>, failed: &Reading<u64>) -> Vec<Piece> {
 }
 
 fn since_text(ui: Ui<'_>, cause: &Cause) -> String {
-    let Some(at) = cause.first else { return "—".to_owned() };
-    format!("{}{}", if cause.began_earlier { "≤" } else { "" }, ui.clock(at))
+    let Some(since) = start_of_cause(cause, &ui.app.problem_rows(ui.now)) else { return "—".to_owned() };
+    format!("{}{}", if since.or_earlier { "≤" } else { "" }, ui.clock(since.at))
 }
 
 fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn>) -> Vec<Vec<Piece>> {

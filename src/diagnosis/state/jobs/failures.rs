@@ -115,10 +115,12 @@ fn describe_failures<'a>(facts: Facts<'a>, work: &WorkRecord) -> Option<Failures
         deaths_in_a_row: None,
         death_share_of_hour: None,
         deaths_without_success: 0,
+        jobs_failing_again: 0,
         ..work.clone()
     };
     if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight)
-        && let Some(deaths) = describe_deaths(facts, work, weight)
+        && let Some(deaths) =
+            describe_deaths(facts, work, weight).or_else(|| describe_failing_again(facts, work, weight))
     {
         return Some(deaths);
     }
@@ -186,6 +188,23 @@ fn describe_deaths_without_success<'a>(
     })
 }
 
+fn describe_failing_again<'a>(facts: Facts<'a>, work: &WorkRecord, weight: Weight) -> Option<Failures<'a>> {
+    let (name, of) =
+        facts.sample.activity.last_jobs.current()?.types.get_key_value(work.job_type.as_ref()?)?;
+    let again = of.failing_again?;
+    let jobs = format!("{} {}jobs", count(again.jobs), kind(Some(name)));
+    Some(Failures {
+        job_type: Some(name),
+        named_queue: None,
+        weight,
+        evidence: format!("{jobs} keep failing, and none is known to have succeeded since"),
+        since_s: again.since_s + read_ago_s(facts),
+        or_earlier: true,
+        does_none_succeed: false,
+        is_by_record: true,
+    })
+}
+
 fn describe_loss<'a>(
     facts: Facts<'a>,
     job_type: Option<&'a str>,
@@ -216,7 +235,10 @@ fn surges(facts: Facts<'_>) -> impl Iterator<Item = Surge> {
 
 /// Whether many jobs have failed, and only a longer look can show how many succeed.
 pub(in crate::diagnosis) fn awaits_successes(facts: Facts<'_>) -> bool {
+    let mut types =
+        facts.sample.activity.last_jobs.current().into_iter().flat_map(|last| last.types.values());
     surges(facts).any(|surge| surge.is_too_early)
+        || types.any(|of| of.failing_again.is_some_and(|again| again.is_too_early))
 }
 
 /// Whether failures count only because too few successes were seen. At a job a second, 5 s may show none by chance.

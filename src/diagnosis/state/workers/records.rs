@@ -102,6 +102,7 @@ pub(in crate::diagnosis) fn why_probably_unserved(facts: Facts<'_>) -> Option<St
         || about_refused_claims(facts, still).is_some()
         || !facts.reports_no_workers()
         || facts.at_work() > Some(0)
+        || !facts.hung_leases().is_empty()
     {
         return None;
     }
