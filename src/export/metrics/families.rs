@@ -116,7 +116,8 @@ const OTHERS: &[Family] = &[
         .of_server(),
     metric("pgwake_queue_denied", QUEUE, "1 for a queue that exists, but that this role may not read."),
     metric("pgwake_queue_unread", QUEUE, "1 for a queue that was found and isn't read, for any reason. pgwake check says why."),
-    metric("pgwake_queue_guessed", QUEUE, "1 for a table that looks like a queue, and has no profile. Its only other metric is the alert no-profile.")
+    metric("pgwake_queue_guessed", QUEUE, "1 for a table that looks like a queue, and has no profile. \
+        Its only other metric is the alert no-profile.")
         .not_in_fleet(),
     metric("pgwake_queues_unlisted", NONE, "Queues that aren't read, because the list is cut at 1,000 queues of each kind."),
     metric("pgwake_databases_closed", NONE, "Databases in a fleet's list that this role may not connect to, or that allow no connections."),

@@ -1,4 +1,5 @@
-//! Says which of the tables that have vanished are missed. Dropping a schema, or one of a library's many tables, removes a queue on purpose.
+//! Says which of the tables that have vanished are missed. Dropping a schema, or one of a library's many tables,
+//! removes a queue on purpose.
 
 use std::collections::HashSet;
 

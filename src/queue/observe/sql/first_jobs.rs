@@ -44,7 +44,8 @@ impl LibraryBuilder<'_> {
             };
             let since = if is_undated { due.clone() } else { self.waits_since(source) };
             let attempts = Self::whole(self.l.job.attempts.as_ref());
-            let select = format!("select {}, {since}, {attempts}, {named_queue}, {} from {}", self.id(), self.last_run(), self.rows(source));
+            let select =
+                format!("select {}, {since}, {attempts}, {named_queue}, {} from {}", self.id(), self.last_run(), self.rows(source));
             let mark = format!("{now} - make_interval(secs => date_part('epoch', now()) - {MARK})");
             let limit = if self.has_moving_due_times() { UNORDERED_JOBS.to_string() } else { LIMIT.to_string() };
             if is_undated || !self.may_begin_with_zero_times(source) {

@@ -60,8 +60,8 @@ async fn a_guess_comes_after_the_known_queues() {
 async fn a_count_is_no_time_although_it_ends_in_ts() {
     for count in ["attempts", "failed_attempts", "retry_attempts", "processing_attempts"] {
         let own = Own::new(&format!(
-            "create table tasks (id bigserial primary key, payload jsonb, {count} int not null default 0, lock_version int not null default 0,
-               created_ts bigint not null, processed_at timestamptz);
+            "create table tasks (id bigserial primary key, payload jsonb, {count} int not null default 0,
+               lock_version int not null default 0, created_ts bigint not null, processed_at timestamptz);
              insert into tasks (created_ts) values (extract(epoch from now()))"
         ))
         .await;
