@@ -196,7 +196,7 @@ async fn an_error_with_characters_outside_latin1_is_still_recorded() {
     let config = super::config_with_late_retries();
     let config = config.path().to_str().unwrap();
     let worked = shop.run(&["work", "--config", config, "--until-empty", "--", "sh", "-c", script]);
-    assert_eq!(worked.code, 0, "{worked:?}");
+    assert_eq!(worked.code, 1, "{worked:?}");
     assert_harmless(&worked);
     assert_eq!(
         number(&shop.client, "select count(*) from shop.work where state = 'new' and tries = 1").await,

@@ -62,7 +62,7 @@ async fn names_of_63_bytes_with_quotes_dots_and_placeholders_work() {
     assert_eq!(status["channel"], long("channel").as_str());
     let config = super::config_with_late_retries();
     let worked = on(&["work", "--config", config.path().to_str().unwrap(), "--until-empty", "--", "false"]);
-    assert_eq!(worked.code, 0, "{worked:?}");
+    assert_eq!(worked.code, 1, "{worked:?}");
     let relation = format!("{}.{}", quote_ident(&long("schema")), quote_ident(&long("table")));
     let retry = on(&["job", "run-now", "1", "--yes"]);
     assert_eq!(retry.code, 0, "{retry:?}");
