@@ -28,6 +28,7 @@ pub const RELEASES: &[&str] = &[
     "pg-boss@12.11.2",
     "pg-boss@12.12.0",
     "pg-boss@12.18.3",
+    "pgqueuer@1.6.0",
     "procrastinate@2.0.0",
     "procrastinate@2.5.0",
     "procrastinate@2.6.0",

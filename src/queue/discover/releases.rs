@@ -39,8 +39,8 @@ const RANGES: [Range; 4] = [
     Range {
         profile: "pg-boss",
         library: "pg-boss",
-        releases: "9 to 12.40",
-        versions: Some(Versions { table: "version", column: "version", oldest: 20, newest: 48 }),
+        releases: "9 to 12.45",
+        versions: Some(Versions { table: "version", column: "version", oldest: 20, newest: 50 }),
     },
     Range { profile: "procrastinate", library: "Procrastinate", releases: "2.0 to 3.12", versions: None },
     Range {

@@ -66,6 +66,12 @@ async function releases() {
   const letter = await expired(await queue("letter", { deadLetter, partition: true }), options);
   const noLetter = await expired(await queue("no-letter", { deadLetter }));
 
+  const strict = { policy: "key_strict_fifo", deadLetter, retryDelay: 3, retryBackoff: true, retryDelayMax: 99 };
+  const toStrict = await queue("to-strict", { deadLetter: await queue("strict", strict) });
+  const strictLetter = await expired(toStrict, { retryLimit: 0, singletonKey: "k" });
+  const toShort = await queue("to-short", { deadLetter: await queue("short-letters", { policy: "short" }) });
+  const shortLetter = await expired(toShort, { retryLimit: 0 });
+
   // The third retry would wait 2,400 s or more. The limit takes the chance out of it.
   const growing = { retryLimit: 5, retryDelay: 600, retryBackoff: true, retryDelayMax: 2000 };
   const backoff = await expired(await queue("backoff"), growing);
@@ -84,6 +90,8 @@ async function releases() {
     release("it fails until no retry is left", await expired(await queue("again"), { breaks: true }), 2),
     release("no retries left", noRetries, 0, { says: "no retries" }),
     release("dead letter", letter, 0, { says: "dead-letter", runs: { [`copy of ${letter}`]: 1 } }),
+    release("dead letter in a strict queue", strictLetter, 0, { runs: { [`copy of ${strictLetter}`]: 1 } }),
+    release("dead letter in a short queue", shortLetter, 0, { runs: { [`copy of ${shortLetter}`]: 1 } }),
     release("no dead letter yet", noLetter, 1, { runs: { [`copy of ${noLetter}`]: 0 } }),
     release("retry delay", await expired(await queue("delay"), { retryDelay: HOUR }), 0),
     release("back-off", backoff, 0, { says: "retry delay" }),

@@ -6,10 +6,12 @@ import uuid
 import asyncpg
 from driver import connect, install, work
 from kit import case, main, work_until
+from pgqueuer import errors
 from pgqueuer.db import AsyncpgDriver
 from pgqueuer.ports.repository import EntrypointExecutionParameter
 from pgqueuer.queries import Queries
 
+DUPLICATE = (asyncpg.UniqueViolationError, errors.DuplicateJobError)
 AT_ONCE = datetime.timedelta(0)
 HOUR = datetime.timedelta(hours=1)
 # Entrypoints and their concurrency limits.
@@ -44,6 +46,14 @@ class Jobs:
         await self.connection.execute(age, job.id)
         return job.id
 
+    async def cancelled_and_failed(self):
+        """Since 2.3, its row keeps the request to cancel it. Before, the cancel deletes it."""
+        job = await self.picked()
+        if hasattr(job, "cancel_requested"):
+            await self.queries.mark_job_as_cancelled([job.id])
+        await self.queries.log_jobs([(job, "failed", None)])
+        return job.id
+
     async def failed(self, entrypoint="send", key=None):
         job = await self.picked(entrypoint, key)
         await self.queries.log_jobs([(job, "failed", None)])
@@ -60,6 +70,7 @@ async def retries(jobs):
     await jobs.queries.mark_job_as_cancelled([cancelled])
     return [
         retry("attempts used", await jobs.failed(), 1),
+        retry("cancelled while it ran", await jobs.cancelled_and_failed(), 1),
         retry("concurrency limit", await jobs.failed("single"), 1),
         retry("its dedupe key is free", await jobs.failed(key="free"), 1),
         retry("its dedupe key is taken", taken, 0, code=1, says="dedupe key"),
@@ -124,7 +135,7 @@ async def operate(calls):
                 await queries.requeue_jobs([call["job"]])
             else:
                 await queries.retry_job(await queries.queue_job_by_id(call["job"]), AT_ONCE, None)
-        except asyncpg.UniqueViolationError:
+        except DUPLICATE:
             if not call["refused"]:
                 raise
 

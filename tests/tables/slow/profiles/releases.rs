@@ -108,14 +108,14 @@ async fn a_release_that_no_profile_fits_is_named_with_the_supported_range() {
     let renamed = boss("pgboss", BOSS_12_19, 60) + "alter table pgboss.job rename start_after to due";
     let unnumbered = boss("boss", "expires timestamptz", 1) + "drop table boss.version";
     for (sql, problem, range) in [
-        (boss_3, "pgboss.job (schema version 9) is too old", "pg-boss 9 to 12.40"),
+        (boss_3, "pgboss.job (schema version 9) is too old", "pg-boss 9 to 12.45"),
         (
             graphile_0_13,
             "graphile_worker.jobs (schema version 10) is too old",
             "Graphile Worker 0.15 to 0.18",
         ),
-        (renamed.as_str(), "pgboss.job (schema version 60) is too new", "pg-boss 9 to 12.40"),
-        (unnumbered.as_str(), "boss.job is too old, too new or altered", "pg-boss 9 to 12.40"),
+        (renamed.as_str(), "pgboss.job (schema version 60) is too new", "pg-boss 9 to 12.45"),
+        (unnumbered.as_str(), "boss.job is too old, too new or altered", "pg-boss 9 to 12.45"),
     ] {
         let db = database_with(sql).await;
         for args in [&["status"][..], &["job", "retry", "--all", "--yes"]] {
@@ -147,7 +147,7 @@ async fn an_unsupported_release_that_fits_a_profile_is_shown_with_a_warning() {
 async fn a_table_that_only_has_the_name_of_a_library_table_is_no_release() {
     let own = "create table job (id int, name text, state text); create table version (version int);
         create table jobs (id int, task_identifier text); create table migrations (id int);";
-    let db = database_with(&(boss("pgboss", BOSS_12_19, 48) + own)).await;
+    let db = database_with(&(boss("pgboss", BOSS_12_19, 50) + own)).await;
     assert_eq!(names(&db, &[]), ["pg-boss"]);
 }
 
@@ -201,7 +201,7 @@ async fn pgqueuer_before_1_0_is_guessed_and_is_never_left_out_of_a_check() {
         assert_eq!(pgwake(&db, &["migrate"]).code, 0);
         for args in [&["check"][..], &["check", "--profile", "pgqueuer"]] {
             let ran = pgwake(&db, args);
-            assert!(ran.code == 3 && ran.out.contains("PgQueuer 1.0 to 1.6"), "{ran:?}");
+            assert!(ran.code == 3 && ran.out.contains("PgQueuer 1.0 to 2.5"), "{ran:?}");
         }
         let ran = pgwake(&db, &["check", "--table", "pgqueuer"]);
         assert_eq!(ran.code, 0, "{ran:?}");
@@ -213,7 +213,7 @@ async fn a_librarys_table_that_the_server_wont_read_is_unknown_and_names_the_rel
     let db = database_with(&early_pgqueuer(", dedupe_key text, attempts int")).await;
     for args in [&["check"][..], &["check", "--profile", "pgqueuer"]] {
         let ran = pgwake(&db, args);
-        assert!(ran.code == 3 && ran.out.contains("PgQueuer 1.0 to 1.6"), "{ran:?}");
+        assert!(ran.code == 3 && ran.out.contains("PgQueuer 1.0 to 2.5"), "{ran:?}");
     }
 }
 
