@@ -1,5 +1,6 @@
 //! The verdict on real tables: its cause and its evidence.
 
+mod laravel_pauses;
 mod levels;
 mod library_faults;
 mod library_verdicts;
