@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::{Duration, Instant};
 
+use tokio::try_join;
 use tokio_postgres::types::Type;
 
 use crate::estimate::Calls;
@@ -22,6 +23,7 @@ const KEPT_FOR: Duration = Duration::from_secs(140);
 const USED_FOR: Duration = Duration::from_secs(65);
 const SHARED: &str =
     "several queues share one function; only pg_stat_statements.track = all tells them apart";
+const TWINS: &str = "another schema has a table of this name, and since PostgreSQL 18 pg_stat_statements adds up their claims";
 
 /// Libraries also use SKIP LOCKED to prune and to schedule jobs. Usually only a claim has a column with such a name.
 const CLAIM_COLUMNS: [&str; 8] =
@@ -33,6 +35,16 @@ select s.name from (select distinct * from unnest($1, $2) given(name, prefix)) s
 where exists (select from pg_class c join pg_namespace n on n.oid = c.relnamespace
               where n.nspname = s.name and starts_with(c.relname, s.prefix)
                 and c.relkind in ('r', 'p') and not c.relispartition offset 1)";
+
+/// The tables in $1 whose statements the server can't tell from those on another table. That has the same name, and it's
+/// in $1, too, or has mostly the same columns.
+const TABLES_WITH_TWINS: &str = "\
+select given.relation from unnest($1) given(relation) join pg_class t on t.oid = to_regclass(given.relation)
+where current_setting('server_version_num')::int >= 180000 and exists (
+  select from pg_class twin where twin.relname = t.relname and twin.oid <> t.oid and twin.relkind in ('r', 'p')
+  and (twin.oid in (select to_regclass(relation) from unnest($1) relation)
+       or t.relnatts < 2 * (select count(*) from pg_attribute a join pg_attribute b using (attnum, attname)
+                            where a.attrelid = t.oid and b.attrelid = twin.oid and attnum > 0)))";
 
 #[derive(Debug)]
 struct Statement {
@@ -81,6 +93,8 @@ pub(super) struct Statements {
     by_id: HashMap<i64, Statement>,
     /// The schemas in which a shared claim may be another queue's.
     shared_schemas: BTreeSet<String>,
+    /// The tables whose claims may be those on another schema's table.
+    tables_with_twins: BTreeSet<String>,
     texts: Periodic<()>,
     counts: Periodic<()>,
     reads: u32,
@@ -112,7 +126,8 @@ impl Statements {
             let statistics = StatementStatistics::find(session).await?;
             self.missing_steps = statistics.steps();
             self.function = statistics.usable_function(session).await?.to_owned();
-            self.shared_schemas = find_shared_schemas(session, queues).await?;
+            (self.shared_schemas, self.tables_with_twins) =
+                try_join!(find_shared_schemas(session, queues), find_tables_with_twins(session, queues))?;
         }
         let sql = fill!("statements.sql", text = raw_text("min(query)", 8000), function = self.function);
         let ids: Vec<i64> = before.keys().copied().collect();
@@ -169,7 +184,11 @@ impl Statements {
         }
         // The server may count both a function's call and the claim inside it, so only one form counts.
         let is_unused = |claims: &[&Statement]| !claims.iter().any(|claim| claim.was_called_lately());
+        let has_twin = self.tables_with_twins.contains(&queue.profile().relation());
         let Some((form, claims)) = by_form.into_iter().min_by_key(|(_, claims)| is_unused(claims)) else {
+            if has_twin {
+                return unknown(TWINS);
+            }
             if queue.claim_patterns().needs_guess {
                 return unknown("pg_stat_statements shows this role no claim with SKIP LOCKED");
             }
@@ -177,6 +196,9 @@ impl Statements {
         };
         if form == ClaimForm::Shared && self.shared_schemas.contains(&queue.profile().schema) {
             return unknown(SHARED);
+        }
+        if form == ClaimForm::Statement && has_twin {
+            return unknown(TWINS);
         }
         if claims.iter().all(|statement| statement.rates.is_none()) {
             return unknown("needs a second sample");
@@ -234,6 +256,12 @@ async fn find_shared_schemas(session: &Session, queues: &[Queue]) -> Result<BTre
     }
     let params: [Param<'_>; 2] = [(&schemas, Type::TEXT_ARRAY), (&prefixes, Type::TEXT_ARRAY)];
     session.query(SCHEMAS_WITH_SEVERAL, &params).await?.iter().map(|row| column(row, "name")).collect()
+}
+
+async fn find_tables_with_twins(session: &Session, queues: &[Queue]) -> Result<BTreeSet<String>, Error> {
+    let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
+    let rows = session.query(TABLES_WITH_TWINS, &[(&relations, Type::TEXT_ARRAY)]).await?;
+    rows.iter().map(|row| column(row, "relation")).collect()
 }
 
 /// Guesses whether a statement with SKIP LOCKED is a claim.

@@ -14,7 +14,7 @@ use pgwake::sampler::{Sampler, Setup};
 use tokio_postgres::Client;
 
 use crate::support::library::in_manual;
-use crate::support::queue::{patient, run};
+use crate::support::queue::{ask, patient, run};
 use crate::support::schemas::load_schema;
 use crate::support::{DEADLINE, Db, copied, database_on, wait_until};
 
@@ -179,6 +179,21 @@ async fn a_profile_without_patterns_is_guessed_at_or_names_its_function() {
         let mut case = Case::of(&server, name).await;
         let (_, text) = BUILTIN.iter().find(|(known, _)| *known == name).unwrap();
         case.profile = Profile::parse(&text.replace("\nclaim.", "\n# claim."), name).unwrap();
+        case.assert_only_claims_count().await;
+    }
+}
+
+#[tokio::test]
+async fn since_postgresql_18_claims_are_unknown_beside_a_like_table_in_another_schema() {
+    let server = server();
+    let case = Case::of(&server, "oban").await;
+    run(&case.client, "create schema archive; create table archive.oban_jobs (note text)").await;
+    case.assert_only_claims_count().await;
+    run(&case.client, "create schema south; create table south.oban_jobs (like public.oban_jobs)").await;
+    let version = ask(&case.client, "select current_setting('server_version_num')").await.unwrap();
+    if version.parse::<u32>().unwrap() >= 180_000 {
+        assert!(case.reason().await.contains("another schema has a table of this name"));
+    } else {
         case.assert_only_claims_count().await;
     }
 }
