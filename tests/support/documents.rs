@@ -113,11 +113,14 @@ fn table_row(p: &Profile, l: &Library) -> String {
     } else {
         "no"
     };
+    let mut tested = l.version.clone().unwrap_or_else(|| copy_of(&p.name));
+    if let Some(source) = keys["source_version"].as_str().filter(|source| *source != tested) {
+        tested += &format!("; compared with the source of {source}");
+    }
     format!(
-        "| {} | `{}` | {} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
+        "| {} | `{}` | {tested} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
         l.library,
         p.name,
-        l.version.clone().unwrap_or_else(|| copy_of(&p.name)),
         [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
         search(&p.name),
         if keys["recurring"][0].is_null() || keys["recurring"][0]["only_halted"] == true {

@@ -26,6 +26,51 @@ async fn a_running_good_job_is_given_up_only_after_its_holder_has_gone() {
 }
 
 #[tokio::test]
+async fn a_good_job_with_a_concurrency_claim_or_an_open_execution_is_left_to_the_library() {
+    let f = Fixture::of("good-job", "good_jobs").await;
+    f.run(&format!(
+        "create table good_job_concurrency_claims (job_id uuid, state smallint, key text);
+         create table good_job_executions (active_job_id uuid, created_at timestamp, finished_at timestamp, error text);
+         insert into good_job_concurrency_claims values ('{}', 1, 'one'), ('{}', 0, 'one');
+         insert into good_job_executions select active_job_id, performed_at from good_jobs where id = '{}'",
+        uuid(10),
+        uuid(1),
+        uuid(11)
+    ))
+    .await;
+    f.refuses(&format!("release {} --live", uuid(10)), "concurrency claim").await;
+    f.refuses(&format!("give-up {} --live", uuid(10)), "concurrency claim").await;
+    f.refuses(&format!("give-up {} --live", uuid(11)), "execution is still open").await;
+    f.act(&format!("release {} --live", uuid(11)));
+    f.is(11, "locked_by_id is null").await;
+    // It only waits for the claim.
+    f.act(&format!("give-up {}", uuid(1)));
+    f.is(1, "finished_at is not null").await;
+}
+
+#[tokio::test]
+async fn a_ready_solid_queue_job_that_has_recorded_its_semaphore_is_left_to_the_library() {
+    let f = Fixture::of("solid-queue", "solid_queue_ready_executions").await;
+    f.run(
+        r#"create table solid_queue_semaphores (id bigserial, key varchar unique, value int, expires_at timestamp, created_at timestamp);
+           update solid_queue_jobs set concurrency_key = 'one', arguments = '{"solid_queue_concurrency_lock":{"semaphore_id":1,"limit":1}}'
+           where id in (1, 6)"#,
+    )
+    .await;
+    f.refuses("give-up 1", "holds a concurrency slot").await;
+    f.act("give-up 2 6");
+    f.holds("count(*) = 2 from solid_queue_failed_executions where job_id in (2, 6)").await;
+}
+
+#[tokio::test]
+async fn a_quartz_trigger_that_awaits_another_is_blocked() {
+    let f = Fixture::of("quartz", "qrtz_triggers").await;
+    f.run("update qrtz_triggers set trigger_state = 'AWAITING' where trigger_name = 'late'").await;
+    f.counts(&[("ready", 1), ("blocked", 3)]);
+    f.says("job shop/DEFAULT/late", 0, "the firing that it continues");
+}
+
+#[tokio::test]
 async fn a_blocked_solid_queue_job_goes_to_the_dispatcher_only_if_its_key_is_free() {
     let f = Fixture::of("solid-queue", "solid_queue_blocked_executions").await;
     f.run(
