@@ -172,11 +172,11 @@ async fn work_runs_the_configured_command_unless_flags_override_it() {
     assert_eq!(work(&[]).out, "done 0  failed 1  lost 0  given back 0\n");
     assert_eq!(error().await, "exit status 3");
     client.batch_execute(job).await.unwrap();
-    assert_eq!(work(&["--", "sh", "-c", "exit 4"]).code, 0);
+    assert_eq!(work(&["--", "sh", "-c", "exit 4"]).code, 1);
     assert_eq!(error().await, "exit status 4");
     client.batch_execute(job).await.unwrap();
     config("command.toml", &format!("{command}job_timeout = \"1s\"\n"));
-    assert_eq!(work(&["--", "sleep", "600"]).code, 0);
+    assert_eq!(work(&["--", "sleep", "600"]).code, 1);
     assert_eq!(error().await, "stopped at its deadline of 1s");
     client.batch_execute(job).await.unwrap();
     fails(&work(&["--handler", "noop"]), 1, &["not marked as scratch"]);
