@@ -8,6 +8,12 @@ use tokio_postgres::types::Type;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
 use crate::queue::profile::Profile;
+use crate::text::qualified;
+
+/// A table that's still there, and only doesn't fit its profile any more, has a warning of its own.
+const ABSENT: &str = "\
+select t.schema, t.name from unnest($1::text[], $2::text[]) t(schema, name) join pg_namespace n on n.nspname = t.schema
+where not exists (select from pg_class c where c.relnamespace = n.oid and c.relname = t.name)";
 
 /// The relations of the libraries' tables that were open `before`, and are gone although their schema is still there.
 pub(super) async fn missed_tables(
@@ -35,13 +41,12 @@ pub(super) async fn missed_tables(
         return Ok(HashSet::new());
     }
     let schemas = Vec::from_iter(gone.iter().map(|profile| profile.schema.as_str()));
-    let sql = "select nspname::text from pg_namespace where nspname = any ($1::text[])";
+    let tables = Vec::from_iter(gone.iter().map(|profile| profile.table.as_str()));
     let mut missed = HashSet::new();
-    for row in session.query_catalog(sql, &[(&schemas, Type::TEXT_ARRAY)]).await? {
-        let schema: String = row.field(0)?;
-        missed.extend(
-            gone.iter().filter(|profile| profile.schema == schema).map(|profile| profile.relation()),
-        );
+    for row in
+        session.query_catalog(ABSENT, &[(&schemas, Type::TEXT_ARRAY), (&tables, Type::TEXT_ARRAY)]).await?
+    {
+        missed.insert(qualified(row.field(0)?, row.field(1)?));
     }
     Ok(missed)
 }
