@@ -161,7 +161,7 @@ async fn check_names_a_pause_with_its_due_jobs() {
         "delete from river_job; delete from river_queue;
          insert into river_queue (name, paused_at, updated_at) values ('held', now() - interval '2 days', now());
          insert into river_job (kind, queue, state, args, max_attempts, scheduled_at)
-         select 'k', 'held', 'available', '{}', 5, now() - interval '1 day' from generate_series(1, 30)",
+         select 'k', 'held', 'available', '{}', 5, now() - interval '23 hours' from generate_series(1, 30)",
     )
     .await;
     let line = own.run(&["check", "--timeout", "60s"]).out;

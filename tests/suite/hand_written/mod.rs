@@ -197,6 +197,10 @@ impl Design {
         if self.failures == Failures::UsedUp && !self.has_max_attempts {
             lines.push(format!("attempt_limit = {MOST_ATTEMPTS}"));
         }
+        // The story's failed jobs all have the same attempts, which looks like a limit.
+        if self.failures != Failures::UsedUp && self.has_attempts && !self.has_max_attempts {
+            lines.push(format!("intended = '{}'", self.name("attempts")));
+        }
         if self.has_status() {
             lines.push(format!("states.ready = {:?}", self.ready_words()));
             for state in self.marked_states() {

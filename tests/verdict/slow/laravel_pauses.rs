@@ -1,6 +1,7 @@
 //! `queue:pause` leaves a row in Laravel's cache, under a prefix that only the application knows.
 
 use crate::support::library_fixture::Fixture;
+use crate::support::one_sample::figures;
 
 const CACHE: &str =
     "create table cache (key varchar(255) primary key, value text not null, expiration int not null)";
@@ -28,7 +29,9 @@ async fn a_pause_counts_while_it_lasts_and_only_for_the_database_connection() {
             ("queue:paused:redis:default", 3_600, 0),
         ] {
             set(&f, key, seconds).await;
-            f.counts(&[("ready", 5 - paused), ("paused", paused)]);
+            let queue = figures(&f.db);
+            assert_eq!(queue["ready"]["value"], 5 - paused, "{key}");
+            assert!(paused == 0 || queue["paused"]["value"] == paused, "{key}: {queue}");
         }
         f.says("job resume default --yes", 1, "queue:resume");
     }

@@ -104,7 +104,7 @@ async fn without_the_finished_jobs_an_hourly_job_that_fails_is_not_ok() {
 #[tokio::test]
 async fn without_the_first_jobs_a_leftover_is_only_late() {
     let own = table(&[waiting(1, "mail", "4 min"), done("1 s", "1 s")]).await;
-    let case = case!(b"f(id, due, attempts, named_queue)", "the first jobs in line");
+    let case = case!(b"f(id, due, attempts, named_queue, last_run)", "the first jobs in line");
     assert_eq!(expect_lost(&own, &TABLE, "leftovers", case).await["level"], "warning");
 }
 
