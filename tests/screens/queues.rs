@@ -56,6 +56,20 @@ fn the_selection_stays_on_its_queue_and_returns_to_one_that_comes_back() {
 }
 
 #[test]
+fn within_a_level_a_known_queue_comes_before_a_guessed_one() {
+    for (is_guessed, first) in [(true, "b"), (false, "a")] {
+        let Message::Link(Link::Up(mut server)) = with_queues(&["b", "a"]) else { unreachable!() };
+        server.queues[1].is_guessed = is_guessed;
+        let mut app = App::new(setup());
+        send(&mut app, 0.0, Message::Link(Link::Up(server)));
+        for key in [Key::Char('0'), Key::Home, Key::Enter] {
+            press(&mut app, key);
+        }
+        assert_eq!(shown(&app), first);
+    }
+}
+
+#[test]
 fn the_open_picker_follows_the_list_and_the_chosen_queue_is_kept_fresh() {
     let all: Vec<String> = (10..50).map(|n| format!("q{n}")).collect();
     let all: Vec<&str> = all.iter().map(String::as_str).collect();

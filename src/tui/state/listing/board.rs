@@ -178,6 +178,9 @@ fn own_rows(app: &App, now: Now) -> Vec<QueueRow> {
     let mut rows: Vec<QueueRow> = queues.iter().map(of_queue).chain(of_server.filter(|_| is_up)).collect();
     rows.iter_mut().for_each(|row| row.is_stale |= !is_up);
     queue_row::sort(&mut rows);
+    if let Some(server) = &app.world().server {
+        rows.sort_by_key(|row| (std::cmp::Reverse(row.level()), server.is_guessed(&row.queue)));
+    }
     rows
 }
 
