@@ -39,11 +39,10 @@ async fn until_sent(scene: &Scene, jobs: &str) {
 async fn a_long_outage_costs_one_attempt_for_each_try_and_every_job_is_sent() {
     let play = async |hold: &str| {
         let scene = mails(&"a".repeat(60), hold, 2).await;
-        // The receiver is away for the first five jobs and three tries, which takes 15 s. Failed jobs are due long before the next try.
-        let away = "if [ $(wc -l <ran) -le 5 ]; then sql \"update mails set run_at = now() + '1 h' where id < $id\"; fi
-                    if [ $(wc -l <ran) = 6 ]; then sql 'update mails set run_at = now() where id < 5'; fi
+        // The receiver is away for the first five jobs and three tries, which takes 15 s. Each try makes the failed jobs due.
+        let away = "if [ $id -gt 5 ] && [ $id -le 9 ]; then sql \"update mails set run_at = now() where id < $id\"; fi
                     [ $(wc -l <ran) -gt 8 ]";
-        let worker = serve(&scene, "500ms", away);
+        let worker = serve(&scene, "30m", away);
         until_sent(&scene, "60").await;
         assert_eq!(scene.ran()[..9], [1, 2, 3, 4, 5, 6, 7, 8, 9], "{hold}");
         assert_eq!(
