@@ -11,8 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// Accepts TLS connections and forwards them, unencrypted, to port `to`. Returns the proxy's port.
 /// `chain` and `key` are PEM.
 pub async fn before(to: u16, chain: &str, key: &str) -> u16 {
-    #[expect(deprecated, reason = "ring is the provider that pgwake is built with")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<Vec<_>, _>>().unwrap();
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap();
     let key = provider.key_provider.load_private_key(key).unwrap();

@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use rustls::ClientConfig;
-use rustls::crypto::ring;
+use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::ServerName;
 use rustls::version::{TLS12, TLS13};
 use tokio::net::TcpStream;
@@ -41,11 +41,7 @@ pub(super) fn connector(
     handshake: Handshake,
 ) -> Result<Connector, Error> {
     let tls = &conninfo.tls;
-    #[expect(
-        deprecated,
-        reason = "only aws-lc has post-quantum key exchange, and it adds a large C library to each build"
-    )]
-    let mut provider = ring::default_provider();
+    let mut provider = aws_lc_rs::default_provider();
     let is_probe = handshake.is_probe;
     if is_probe {
         provider.kx_groups.extend(mismatch::LACKING_CURVES);
