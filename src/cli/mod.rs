@@ -11,6 +11,7 @@ mod first_contact;
 mod fleet;
 mod guesses;
 mod handler;
+mod history;
 mod job;
 mod logging;
 mod manual;
@@ -138,6 +139,7 @@ fn run_command(cli: Cli) -> Outcome {
         Some(Command::Check(args)) => block_on(check::run(connect, args)),
         Some(Command::Doctor(args)) => block_on(doctor::run(connect, args)),
         Some(Command::Metrics(args)) => block_on(metrics::run(connect, args)),
+        Some(Command::History(args)) => history::command::run(connect, &args),
         Some(Command::Drill(args)) => drill::run(connect, args),
         Some(Command::Replay(args)) => replay::run(connect, &args),
         Some(Command::Profile(args)) => block_on(profile::run(connect, args)),

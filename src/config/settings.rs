@@ -1,5 +1,6 @@
 //! Every setting with its default.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -22,6 +23,7 @@ pub struct Settings {
     pub bell: bool,
     pub sampling: Sampling,
     pub fleet: FleetSettings,
+    pub history: HistorySettings,
     pub worker: WorkerSettings,
     pub handling: Handling,
     pub keys: Keymap,
@@ -47,6 +49,7 @@ impl Default for Settings {
             bell: false,
             sampling: Sampling::default(),
             fleet: FleetSettings::default(),
+            history: HistorySettings::default(),
             worker: WorkerSettings::default(),
             handling: Handling::default(),
             keys: Keymap::default(),
@@ -170,6 +173,21 @@ pub struct FleetSettings {
 impl Default for FleetSettings {
     fn default() -> Self {
         Self { interval: Duration::from_secs(10), sessions: 4 }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HistorySettings {
+    /// `None`: the exporter keeps no history.
+    pub folder: Option<PathBuf>,
+    pub keep: Duration,
+    /// In bytes.
+    pub size: u64,
+}
+
+impl Default for HistorySettings {
+    fn default() -> Self {
+        Self { folder: None, keep: Duration::from_hours(7 * 24), size: 250_000_000 }
     }
 }
 

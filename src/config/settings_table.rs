@@ -1,5 +1,6 @@
 //! Table of all settings in the configuration file: name, explanation, and how to read and write each.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -8,7 +9,9 @@ use serde::Serialize;
 use toml::Value;
 
 use super::settings::{HandlerKind, Settings};
-use super::validate::{budget, command, handler, keep, limit, share, switch, time, whole, word, words};
+use super::validate::{
+    budget, command, folder, handler, keep, limit, long_time, share, size, switch, time, whole, word, words,
+};
 use crate::text::{keep_text, time_text};
 
 pub(super) struct Setting {
@@ -28,6 +31,7 @@ pub(super) const SECTIONS: &[(&str, &str)] = &[
     ("alerts", "When alerts fire and end, and how they reach you."),
     ("sampling", "How pgwake looks at the database."),
     ("fleet", "How `--fleet` looks at many databases."),
+    ("history", "What `pgwake metrics` keeps on disk."),
     ("worker", "Workers: the one in the dashboard, and `pgwake work`."),
 ];
 
@@ -87,6 +91,14 @@ fn show_limit(limit: &Option<Duration>) -> String {
 
 fn show_keep(keep: &Option<Duration>) -> String {
     show(&keep_text(*keep))
+}
+
+fn show_folder(folder: &Option<PathBuf>) -> String {
+    show(&folder.clone().unwrap_or_default())
+}
+
+fn show_size(bytes: &u64) -> String {
+    show(&format!("{}MB", *bytes as f64 / 1e6))
 }
 
 fn count(value: &Value) -> Result<i64, String> {
@@ -154,6 +166,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         fleet.interval, |v| time(v, "1s", "1h"), show_time),
     row!("fleet", "sessions", "Sessions on one server at the same time, 1 to 64. An open dashboard has its own.",
         fleet.sessions, |v| whole(v, 1, 64).map(|n| usize::try_from(n).unwrap_or(1)), show),
+    row!("history", "folder", "Folder of the history, such as \"/var/lib/pgwake/history\". Empty: the exporter keeps none.",
+        history.folder, folder, show_folder),
+    row!("history", "keep", "How long the history of a database is kept, at least 1m.", history.keep, long_time, show_time),
+    row!("history", "size", "The most that it may take on disk, such as \"250MB\" or \"2GB\".", history.size, size, show_size),
     row!("worker", "command", "Program and arguments to run for each job, without a shell, as in [\"./job\", \"--flag\"].", handling.command, command, show),
     row!("worker", "handler", "\"exec\" runs the command. \"noop\" and \"simulate\" do no work and are for practice.\n# \"auto\" is the same as \"exec\" if there is a command.", handling.handler, handler, show_handler),
     row!("worker", "job_timeout", "Stop a command that takes longer, or \"off\". That's a failed attempt.", handling.job_timeout, limit, show_limit),

@@ -1,5 +1,6 @@
 //! Validates each kind of configuration value. Error messages are appended to the setting's name: `mouse: must be …`.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -7,7 +8,7 @@ use ratatui::style::Color;
 use toml::Value;
 
 use super::settings::HandlerKind;
-use crate::text::{clean, parse_keep, parse_time};
+use crate::text::{clean, parse_keep, parse_long_time, parse_time};
 
 pub(super) type Checked<T> = Result<T, String>;
 
@@ -86,6 +87,33 @@ pub(super) fn time(value: &Value, least: &str, most: &str) -> Checked<Duration> 
             Err(format!("must be between {least} and {most}"))
         }
         _ => Ok(time),
+    }
+}
+
+/// A time that may be longer than any interval. It needs its unit: who means days must not lose a history after seconds.
+pub(super) fn long_time(value: &Value) -> Checked<Duration> {
+    let text = value.as_str().filter(|text| text.ends_with(char::is_alphabetic));
+    let time = text.and_then(|text| parse_long_time(text).ok()).filter(|time| time.as_secs() >= 60);
+    time.ok_or_else(|| "must be a time from 1m to 3650d in quotes, such as \"7d\"".to_owned())
+}
+
+/// In bytes.
+pub(super) fn size(value: &Value) -> Checked<u64> {
+    let text = value.as_str().unwrap_or_default().to_uppercase();
+    let bytes = [("KB", 1e3), ("MB", 1e6), ("GB", 1e9)]
+        .into_iter()
+        .find_map(|(unit, bytes)| Some(text.strip_suffix(unit)?.trim().parse::<f64>().ok()? * bytes));
+    let bytes = bytes.filter(|bytes| (1e5..=1e13).contains(bytes)).map(|bytes| bytes.round() as u64);
+    bytes.ok_or_else(|| {
+        "must be a size of at least 100kB in quotes, such as \"250MB\" or \"2GB\"".to_owned()
+    })
+}
+
+/// `None` if it's empty.
+pub(super) fn folder(value: &Value) -> Checked<Option<PathBuf>> {
+    match text(value)? {
+        path if path.starts_with('~') => Err("must name the home folder in full, instead of ~".to_owned()),
+        path => Ok((!path.is_empty()).then(|| path.into())),
     }
 }
 

@@ -1,14 +1,12 @@
 //! Decodes the events of a recording on demand. An older recording comes in today's form.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use serde_json::Value;
 
-use super::line::{parse_event, parse_time};
+use super::line::{Parser, parse_times};
 use super::older::Completion;
 use super::tape::Tape;
 use crate::model::{Message, Note, Stamped};
@@ -17,8 +15,7 @@ use crate::model::{Message, Note, Stamped};
 #[derive(Clone)]
 pub(crate) struct Events<'a> {
     lines: Lines<'a>,
-    /// The last sample of each queue.
-    samples: BTreeMap<String, Value>,
+    parser: Parser,
     completion: Completion,
     has_ended: bool,
     /// The times of the last line.
@@ -69,7 +66,7 @@ impl Lines<'_> {
 }
 
 impl<'a> Events<'a> {
-    pub(super) fn new(tape: Tape<'a>) -> Self {
+    pub(super) fn new(tape: Tape<'a>, is_older: bool) -> Self {
         let tape = Rc::new(RefCell::new(tape));
         Self {
             lines: Lines {
@@ -80,7 +77,7 @@ impl<'a> Events<'a> {
                 offset: 0,
                 number: 1,
             },
-            samples: BTreeMap::new(),
+            parser: Parser { is_older, ..Parser::default() },
             completion: Completion::default(),
             has_ended: false,
             last: None,
@@ -93,6 +90,12 @@ impl<'a> Events<'a> {
         Self { ends_with_note: true, ..self }
     }
 
+    /// For a file that somebody else may have written.
+    pub(super) fn cleaned(mut self) -> Self {
+        self.parser.cleans = true;
+        self
+    }
+
     /// The number and error of the first damaged line, as far as any copy has read.
     pub(crate) fn damage(&self) -> Option<String> {
         self.lines.damage.borrow().as_ref().map(|(number, why)| format!("line {number}: {why}"))
@@ -101,14 +104,14 @@ impl<'a> Events<'a> {
     /// The latest time of any line. It decodes no event, so the events may end sooner.
     pub(crate) fn find_end(&self) -> Duration {
         let (mut lines, mut end_ms) = (self.lines.clone(), 0);
-        while let Some(mono_ms) = lines.parse_next(parse_time) {
-            end_ms = end_ms.max(mono_ms);
+        while let Some(time) = lines.parse_next(parse_times) {
+            end_ms = end_ms.max(time.mono_ms);
         }
         Duration::from_millis(end_ms)
     }
 
     fn read_line(&mut self) {
-        match self.lines.parse_next(|line| parse_event(line, &mut self.samples)) {
+        match self.lines.parse_next(|line| self.parser.parse_event(line)) {
             Some(Some(stamped)) => {
                 self.last = Some((stamped.mono_ms, stamped.wall));
                 self.completion.push(stamped);

@@ -6,8 +6,10 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{delta, older};
+use super::older;
+use super::samples::LastSample;
 use crate::model::{Message, Stamped};
+use crate::text::{clean, is_plain};
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct SampleLine {
@@ -28,42 +30,75 @@ pub(super) enum SampleContent {
     Changed(Value),
 }
 
-/// The time of a line, which is much quicker to get than its event.
-pub(super) fn parse_time(line: &[u8]) -> Result<u64, String> {
-    #[derive(Deserialize)]
-    struct Time {
-        mono_ms: u64,
-    }
-    let time: Time = serde_json::from_str(&String::from_utf8_lossy(line)).map_err(|e| explain(&e))?;
-    Ok(time.mono_ms)
+#[derive(Clone, Copy, Debug, Deserialize)]
+pub struct LineTime {
+    pub mono_ms: u64,
+    pub wall: DateTime<Utc>,
 }
 
-/// `samples` holds the last sample of each queue.
-pub(super) fn parse_event(
-    line: &[u8],
-    samples: &mut BTreeMap<String, Value>,
-) -> Result<Option<Stamped>, String> {
-    let mut line: Value = serde_json::from_str(&String::from_utf8_lossy(line)).map_err(|e| explain(&e))?;
-    if line.get("event").is_some() {
-        return older::read_event(line).map_err(|e| explain(&e));
-    }
-    older::rename_in_sample_line(&mut line);
-    let line: SampleLine = serde_json::from_value(line).map_err(|e| explain(&e))?;
-    let SampleLine { mono_ms, wall, queue, taken_at, content } = line;
-    let folded = match content {
-        SampleContent::Sample(whole) => whole,
-        SampleContent::Changed(change) => {
-            let mut sample = samples.remove(&queue).ok_or("the sample before this change is missing")?;
-            delta::patch(&mut sample, change).ok_or("this change doesn't fit the sample before it")?;
-            sample
+/// The times of a line, which are much quicker to get than its event.
+pub(super) fn parse_times(line: &[u8]) -> Result<LineTime, String> {
+    serde_json::from_str(&String::from_utf8_lossy(line)).map_err(|e| explain(&e))
+}
+
+/// Turns lines into events.
+#[derive(Clone, Default)]
+pub(super) struct Parser {
+    /// Whether the recording has an earlier format than today's.
+    pub is_older: bool,
+    /// Whether somebody else may have written its texts.
+    pub cleans: bool,
+    /// By queue.
+    pub samples: BTreeMap<String, LastSample>,
+}
+
+impl Parser {
+    pub(super) fn parse_event(&mut self, line: &[u8]) -> Result<Option<Stamped>, String> {
+        let text = String::from_utf8_lossy(line);
+        let mut line: Value = serde_json::from_str(&text).map_err(|e| explain(&e))?;
+        if self.cleans && (!text.is_ascii() || text.contains('\\') || text.contains('\u{7f}')) {
+            clean_json(&mut line);
         }
-    };
-    let mut value = folded.clone();
-    samples.insert(queue, folded);
-    let time = serde_json::to_value(taken_at).map_err(|e| explain(&e))?;
-    delta::unfold_time(&mut value, time.as_str().unwrap_or_default());
-    let sample = older::read_sample(value).map_err(|e| explain(&e))?;
-    Ok(Some(Stamped { mono_ms, wall, event: Message::Sample(Box::new(sample)) }))
+        if line.get("event").is_some() {
+            return older::read_event(line).map_err(|e| explain(&e));
+        }
+        older::rename_in_sample_line(&mut line);
+        let (whole, change) =
+            (line.get_mut("sample").map(Value::take), line.get_mut("changed").map(Value::take));
+        let SampleLine { mono_ms, wall, queue, taken_at, .. } =
+            serde_json::from_value(line).map_err(|e| explain(&e))?;
+        let time = serde_json::to_value(taken_at).map_err(|e| explain(&e))?;
+        let time = time.as_str().unwrap_or_default();
+        let before = self.samples.remove(&queue);
+        let (last, sample) = match whole {
+            Some(whole) => LastSample::new(whole, time, self.is_older).map_err(|e| explain(&e))?,
+            None => {
+                let mut last = before.ok_or("the sample before this change is missing")?;
+                last.apply(change.unwrap_or_default())
+                    .ok_or("this change doesn't fit the sample before it")?;
+                let sample = last.decode(time).map_err(|e| explain(&e))?;
+                (last, sample)
+            }
+        };
+        self.samples.insert(queue, last);
+        Ok(Some(Stamped { mono_ms, wall, event: Message::Sample(Box::new(sample)) }))
+    }
+}
+
+/// Cleans each text and key that a terminal wouldn't just show.
+pub(super) fn clean_json(value: &mut Value) {
+    match value {
+        Value::String(text) if !is_plain(text) => *text = clean(text),
+        Value::Array(all) => all.iter_mut().for_each(clean_json),
+        Value::Object(members) => {
+            if !members.keys().all(|key| is_plain(key)) {
+                *members =
+                    std::mem::take(members).into_iter().map(|(key, value)| (clean(&key), value)).collect();
+            }
+            members.values_mut().for_each(clean_json);
+        }
+        _ => {}
+    }
 }
 
 fn explain(e: &serde_json::Error) -> String {

@@ -7,9 +7,12 @@
 
 mod delta;
 mod events;
+pub mod history;
 mod line;
 mod older;
+mod samples;
 mod tape;
+mod unfolded;
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -24,7 +27,7 @@ use line::{SampleContent, SampleLine};
 use tape::{Tape, next_line};
 
 /// Version of the format. Newer ones are refused.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 #[derive(Serialize, Deserialize)]
 struct Header {
@@ -114,7 +117,7 @@ pub(crate) fn open<'a>(input: impl Read + 'a) -> Result<(Value, Events<'a>), Rec
     if header.pgwake_recording > VERSION {
         return Err(RecordError::TooNew(header.pgwake_recording));
     }
-    Ok((header.about, Events::new(Tape::new(input))))
+    Ok((header.about, Events::new(Tape::new(input), header.pgwake_recording < VERSION)))
 }
 
 #[cfg(test)]
@@ -122,7 +125,7 @@ mod tests {
     use chrono::DateTime;
 
     use super::*;
-    use crate::model::Note;
+    use crate::model::{Lease, Note, Reading, Trouble};
 
     #[test]
     fn damaged_lines_are_explained() {
@@ -159,6 +162,47 @@ mod tests {
         assert!(events.clone().map(|event| event.mono_ms).eq(500..2_000));
         assert_eq!(events.find_end().as_millis(), 1_999);
         assert!(events.map(|event| event.mono_ms).eq(500..2_000));
+    }
+
+    #[test]
+    fn leases_that_come_go_move_and_change_are_read_as_they_were_written() {
+        let mut random = fastrand::Rng::with_seed(3);
+        let (mut leases, mut written) = (Vec::<Lease>::new(), Vec::new());
+        for second in 0..300 {
+            let at = DateTime::UNIX_EPOCH + chrono::TimeDelta::seconds(second);
+            leases.retain(|_| random.u8(..10) > 0);
+            for number in 0..random.u8(..4) {
+                let since = random.bool().then_some(at);
+                leases.push(Lease {
+                    id: format!("{second}.{number}"),
+                    holder: "@w".into(),
+                    since,
+                    ..Lease::default()
+                });
+            }
+            for lease in &mut leases {
+                // Such a lease has the same JSON in each sample.
+                if lease.id.ends_with(".0") || random.u8(..10) == 0 {
+                    lease.expires = Some(at);
+                }
+            }
+            if second % 7 == 0 {
+                random.shuffle(&mut leases);
+            }
+            let mut sample = Sample::empty("jobs", at);
+            sample.activity.pace = Some(Default::default());
+            sample.leases = match second % 40 {
+                39 => Reading::unknown(Trouble::Skipped("no index".into())),
+                _ => Reading::exact(leases.clone(), at),
+            };
+            written.push(Stamped { mono_ms: 0, wall: at, event: Message::Sample(Box::new(sample)) });
+        }
+        let mut bytes = Vec::new();
+        let mut writer = Writer::new(&mut bytes, &()).unwrap();
+        written.iter().for_each(|event| writer.write(event).unwrap());
+        let read = read(bytes.as_slice()).unwrap();
+        assert_eq!(read.broken, None);
+        assert!(read.events == written);
     }
 
     #[test]

@@ -35,6 +35,11 @@ fn is_emoji(c: char) -> bool {
         || c == PRESENTATION
 }
 
+/// Whether text is one line in which a terminal would obey or hide nothing.
+pub(crate) fn is_plain(text: &str) -> bool {
+    check_chars(text).all(|(c, stays)| stays && !c.is_control())
+}
+
 /// Turns text into one safe line of limited length. Any whitespace becomes a single space.
 pub fn clean(raw: &str) -> String {
     let mut out = String::with_capacity(raw.len().min(MAX_LINE * 4));

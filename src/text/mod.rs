@@ -15,6 +15,7 @@ mod time;
 mod width;
 
 pub(crate) use apart::fit_apart;
+pub(crate) use clean::is_plain;
 pub use clean::{clean, clean_block};
 pub(crate) use encoding::{Decoded, decoded};
 pub(crate) use format::at_most_ago;
@@ -56,6 +57,12 @@ pub(crate) fn most_similar<'a>(word: &str, known: impl IntoIterator<Item = &'a s
         .filter(|(distance, k)| *distance <= (k.len() / 3).clamp(1, 4))
         .min()
         .map(|(_, k)| k)
+}
+
+/// The 64-bit FNV-1a hash. Unlike the hashers of the standard library, it's the same in every release of Rust.
+pub(crate) fn fnv1a(text: &str) -> u64 {
+    let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, mix)
 }
 
 /// Calls `change` on every string in a JSON value, and replaces the string if the result is `Some`.

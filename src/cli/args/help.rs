@@ -25,7 +25,10 @@ struct Group {
 
 /// The last group gets all other commands.
 const GROUPS: [Group; 5] = [
-    Group { heading: "Commands for an incident", commands: &["status", "job", "doctor", "runbook"] },
+    Group {
+        heading: "Commands for an incident",
+        commands: &["status", "job", "history", "doctor", "runbook"],
+    },
     Group { heading: "Monitoring", commands: &["check", "metrics"] },
     Group { heading: "Learning and showing", commands: &["demo", "tour", "drill", "replay", "screenshot"] },
     Group { heading: "Running jobs", commands: &["migrate", "enqueue", "work"] },

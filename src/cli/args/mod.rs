@@ -13,7 +13,7 @@ use super::demo::drill;
 use super::manual::{completions, man, runbook};
 use super::screen::{event_loop, replay, screenshot};
 use super::watch::{check, metrics, status};
-use super::{config, dashboard, demo, doctor, enqueue, fleet, job, migrate, profile, work};
+use super::{config, dashboard, demo, doctor, enqueue, fleet, history, job, migrate, profile, work};
 
 pub(super) use help::with_usable_options;
 pub use read::one_line;
@@ -139,6 +139,8 @@ pub enum Command {
     Doctor(doctor::DoctorArgs),
     /// Serve metrics for Prometheus over HTTP.
     Metrics(metrics::MetricsArgs),
+    /// Play what the exporter saw at some time. Needs no connection.
+    History(history::command::HistoryArgs),
     /// Break a throwaway server, and check that no job gets lost.
     Drill(drill::DrillArgs),
     /// Play a recording on the dashboard.

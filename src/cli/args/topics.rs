@@ -76,6 +76,10 @@ pub(super) const TOPICS: &[Topic] = &[
         Example("metrics shop", "Serve http://127.0.0.1:9188/metrics"),
         Example("metrics --once shop", "Print the page and exit"),
     ], &[]),
+    topic("history", &[
+        Example("history shop --at 03:10", "Play last night's incident"),
+        Example("history shop -o hour.jsonl", "Save the last hour for pgwake replay"),
+    ], &[QUEUES, &["no-password", "password", "trust"]]),
     topic("demo", &[
         Example("demo", "Watch a live queue"),
         Example("demo --list", "List the lessons"),

@@ -23,6 +23,7 @@ pub(in crate::cli) fn argument_of(cli: &Cli) -> Option<&String> {
         Some(Command::Check(args)) => args.conninfo.as_ref(),
         Some(Command::Doctor(args)) => args.conninfo.as_ref(),
         Some(Command::Metrics(args)) => args.conninfo.as_ref(),
+        Some(Command::History(args)) => args.conninfo.as_ref(),
         Some(Command::Migrate(args)) => args.conninfo.as_ref(),
         Some(Command::Work(args)) => args.conninfo.as_ref(),
         _ => cli.conninfo.as_ref(),

@@ -2,7 +2,7 @@
 
 pub mod event_loop;
 mod keepsakes;
-mod player;
+pub(super) mod player;
 pub(super) mod replay;
 pub mod screenshot;
 pub(super) mod source;

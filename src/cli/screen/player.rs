@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::screenshot;
 use crate::cli::Failure;
 use crate::config::keys::Key;
-use crate::model::{Intent, Now, Play};
+use crate::model::{Intent, Now, Play, Stamped};
 use crate::recording::Events;
 use crate::tui::state::playback::Playback;
 use crate::tui::state::{App, Msg, Playing, Setup, WorkerSetup, update};
@@ -25,8 +25,25 @@ pub(in crate::cli) struct Step {
     pub(in crate::cli) text: &'static str,
 }
 
+/// Events of which a copy goes on from the same place.
+pub(in crate::cli) trait Rewindable: Iterator<Item = Stamped> {
+    fn duplicate(&self) -> Box<dyn Rewindable>;
+}
+
+impl<E: Iterator<Item = Stamped> + Clone + 'static> Rewindable for E {
+    fn duplicate(&self) -> Box<dyn Rewindable> {
+        Box::new(self.clone())
+    }
+}
+
+impl Clone for Box<dyn Rewindable> {
+    fn clone(&self) -> Self {
+        (**self).duplicate()
+    }
+}
+
 pub(in crate::cli) struct Player {
-    pub(in crate::cli) playback: Playback<Events<'static>>,
+    pub(in crate::cli) playback: Playback<Box<dyn Rewindable>>,
     end: Duration,
     /// The instant from which real time is measured.
     pub(in crate::cli) start: Instant,
@@ -47,7 +64,19 @@ impl Player {
         start: Instant,
     ) -> Result<Self, Failure> {
         let end = events.find_end();
-        let playback = screenshot::playback(about, events.ending_with_note(), |setup| Setup {
+        Self::of_events(about, events.ending_with_note(), end, steps, start)
+    }
+
+    /// `end` is the time of the last event.
+    pub(in crate::cli) fn of_events(
+        about: Value,
+        events: impl Rewindable + 'static,
+        end: Duration,
+        steps: &'static [Step],
+        start: Instant,
+    ) -> Result<Self, Failure> {
+        let events: Box<dyn Rewindable> = Box::new(events);
+        let playback = screenshot::playback(about, events, |setup| Setup {
             // The tour isn't read-only, because it shows the popup for terminating a session.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),
             faults: Vec::new(),
@@ -193,7 +222,7 @@ const NO_SERVER: &str = "this is a recording";
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Message, Sample, Stamped};
+    use crate::model::{Message, Sample};
     use crate::recording::{self, Writer};
 
     fn player(events: u64) -> (Player, App) {

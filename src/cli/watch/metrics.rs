@@ -15,6 +15,7 @@ use super::look::Look;
 use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::fleet::{self, FleetArgs, Purpose, Selection};
+use crate::cli::history::Keeping;
 use crate::cli::options::settings;
 use crate::cli::signals::{Request, Signals};
 use crate::cli::{Connect, Failure, Options, Outcome, open_sampler, print, print_err};
@@ -126,12 +127,13 @@ pub(in crate::cli) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome
         Box::pin(look_beside(known, found.as_ref(), patience(&setup, began.elapsed()))).await?;
         return print(&state.text());
     }
+    let history = Keeping::start(&options, &setup);
     let sample = async || {
         let started =
             Start { waits: Waits::Always, guesses: Guesses::Never }.connect(connect, setup.clone()).await?;
         let sampler = prefer_table(started.sampler).await;
         let found = FoundTables::beside(&sampler, &options, state.found.clone());
-        let known = Runner::start(sampler, state.known.clone()).run_unsteered();
+        let known = Runner::start(sampler, history.beside(state.known.clone())).run_unsteered();
         match found {
             Some(found) => tokio::select! {
                 () = known => {}

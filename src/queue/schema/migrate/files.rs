@@ -3,6 +3,8 @@
 //! The statements of a file run one by one beside live workers. None may rewrite or scan a table under an exclusive lock, and each must
 //! work when it's run again. A file states each function whole.
 
+use crate::text::fnv1a;
+
 pub(super) struct Migration {
     pub version: i32,
     pub name: &'static str,
@@ -65,12 +67,6 @@ const FIRST_CHECKSUMS: [u64; 14] = [
     1_908_246_268_856_038_473,
     3_802_999_046_374_847_111,
 ];
-
-/// The 64-bit FNV-1a hash. Unlike the hashers of the standard library, it's the same in every release of Rust.
-fn fnv1a(text: &str) -> u64 {
-    let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-    text.bytes().fold(0xcbf2_9ce4_8422_2325, mix)
-}
 
 impl Migration {
     /// Databases keep the checksum of each file that they applied, so a file must never change.

@@ -4,6 +4,7 @@ mod choosing_queues;
 mod failing_outbox;
 mod found_tables;
 mod hand_over;
+mod history;
 pub(super) mod migrated_tables;
 mod partner_tables;
 mod unread;
