@@ -1,4 +1,4 @@
-//! Enforces `require_auth` and `sslcertmode=require`.
+//! Enforces `require_auth` and `sslcertmode=require`, and refuses OAuth, for which the driver would want a password.
 //!
 //! The driver answers whatever the server asks. So the stream between the two is read along, and fails before a password
 //! goes out that must not. Manual: "Message Formats", Authentication….
@@ -21,6 +21,13 @@ const MAX_EARLY: usize = 64 * 1024;
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct Forbidden(pub String);
+
+pub(super) fn unsupported(method: &str) -> String {
+    format!(
+        "the server asks for {method}, which pgwake doesn't support; change the method in pg_hba.conf to \
+         scram-sha-256 or cert"
+    )
+}
 
 /// What a server must ask for.
 #[derive(Clone)]
@@ -48,8 +55,10 @@ impl Rules {
             );
         }
         let asked_for = if asked == Method::None { "no password" } else { asked.word() };
-        (!self.methods.contains(&asked))
-            .then(|| format!("the server asks for {asked_for}, which require_auth doesn't allow"))
+        if !self.methods.contains(&asked) {
+            return Some(format!("the server asks for {asked_for}, which require_auth doesn't allow"));
+        }
+        (asked == Method::Oauth).then(|| unsupported("OAuth"))
     }
 }
 
@@ -63,7 +72,7 @@ pub(super) struct Guarded<S> {
 
 impl<S> Guarded<S> {
     pub(super) fn new(inner: S, rules: Option<Rules>) -> Self {
-        Self { inner, rules: rules.filter(Rules::forbid_anything), early: Vec::new() }
+        Self { inner, rules, early: Vec::new() }
     }
 
     fn check(&mut self, new: &[u8]) -> io::Result<()> {
@@ -71,7 +80,9 @@ impl<S> Guarded<S> {
         self.early.extend_from_slice(new);
         let objection = match first_request(&self.early) {
             Seen::TooLittle if self.early.len() <= MAX_EARLY => return Ok(()),
-            Seen::TooLittle | Seen::Unknown => Some("the server's way of logging in is unknown".to_owned()),
+            Seen::TooLittle | Seen::Unknown => {
+                rules.forbid_anything().then(|| "the server's way of logging in is unknown".to_owned())
+            }
             Seen::Error => None,
             Seen::Request(method) => rules.objection(method),
         };

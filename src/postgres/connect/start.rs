@@ -11,7 +11,7 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::TlsConnect;
 use tokio_postgres::{Client, Config, NoTls};
 
-use super::auth_guard::{Forbidden, Guarded, Rules};
+use super::auth_guard::{Forbidden, Guarded, Rules, unsupported};
 use super::{Failure, FailureKind};
 use crate::postgres::connection::{Connection, Messages, connection_closed};
 use crate::postgres::conninfo::{self, Conninfo, Endpoint, Host};
@@ -143,13 +143,9 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
     if loss.message.contains("password missing") {
         return failed(FailureKind::NeedsPassword, "the server asks for a password, but none was given");
     }
-    let unsupported = ["unsupported authentication method", "unsupported SASL mechanism"];
-    if unsupported.iter().any(|text| loss.message.contains(text)) {
-        return failed(
-            FailureKind::Refused,
-            "the server asks for GSSAPI, SSPI or OAuth, which pgwake doesn't support; change the method in \
-             pg_hba.conf to scram-sha-256 or cert",
-        );
+    let texts = ["unsupported authentication method", "unsupported SASL mechanism"];
+    if texts.iter().any(|text| loss.message.contains(text)) {
+        return failed(FailureKind::Refused, &unsupported("GSSAPI, SSPI or another method"));
     }
     if loss.message.contains("server did not use channel binding") {
         let why = if encrypted {

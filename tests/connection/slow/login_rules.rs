@@ -1,5 +1,8 @@
 //! Keywords that say which server is acceptable, and how it may ask who we are.
 
+use std::io::{Read, Write};
+use std::net::TcpListener;
+
 use pgwake::demo::Options;
 
 use crate::program::run;
@@ -41,4 +44,34 @@ async fn prefer_standby_takes_a_primary_if_there_is_no_standby() {
     let db = support::database().await;
     assert_eq!(refusal(db.conninfo(), "target_session_attrs=prefer-standby"), None);
     assert!(refusal(db.conninfo(), "target_session_attrs=standby").is_some());
+}
+
+/// A server on loopback that offers these SASL mechanisms to each client. Returns its connection string.
+fn server_that_offers(mechanisms: &'static str) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for mut socket in listener.incoming().flatten() {
+            let mut length = [0; 4];
+            let _ = socket.read_exact(&mut length);
+            let _ = socket.read_exact(&mut vec![0; u32::from_be_bytes(length).saturating_sub(4) as usize]);
+            let body = [&10_u32.to_be_bytes(), mechanisms.as_bytes(), b"\0\0"].concat();
+            let length = u32::try_from(body.len() + 4).unwrap().to_be_bytes();
+            let _ = socket.write_all(&[&b"R"[..], &length, &body].concat());
+            let _ = socket.read(&mut [0; 512]);
+        }
+    });
+    format!("host=127.0.0.1 port={port} user=me dbname=shop sslmode=disable")
+}
+
+#[test]
+fn a_server_that_wants_oauth_is_not_said_to_want_a_password() {
+    let conninfo = server_that_offers("OAUTHBEARER");
+    for settings in ["", "password=secret"] {
+        let error = refusal(&conninfo, settings).unwrap();
+        assert!(error.contains("asks for OAuth, which pgwake doesn't support"), "{error}");
+        assert!(!error.contains("password"), "{error}");
+    }
+    let error = refusal(&server_that_offers("OAUTHBEARER\0SCRAM-SHA-256"), "").unwrap();
+    assert!(error.contains("asks for a password"), "{error}");
 }
