@@ -148,6 +148,11 @@ class Python(Runtime):
     def interpreter(self) -> Command:
         return [str(self.home / "venv/bin/python"), "-B"]
 
+    def pin(self, manifest: str, release: str) -> str:
+        lines = super().pin(manifest, release).splitlines() + self.settings.get("older_requirements", [])
+        by_package = {line.partition("==")[0]: line for line in lines}
+        return "".join(f"{line}\n" for line in by_package.values())
+
     def unpin(self, manifest: str) -> str:
         """The newest release may need newer helpers, too."""
         return re.sub("==.*", "", manifest)

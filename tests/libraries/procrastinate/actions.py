@@ -3,8 +3,11 @@
 import datetime
 import itertools
 
-import procrastinate
+# The driver comes first, because it prepares the import of the oldest release.
 from driver import app, install, manager
+
+# isort: split
+import procrastinate
 from kit import case, main, run_job, until
 from procrastinate.jobs import Status
 from procrastinate.manager import get_channel_for_queues

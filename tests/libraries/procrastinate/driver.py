@@ -1,10 +1,17 @@
 """Procrastinate's schema, client, worker and counts, from 2.0 on. Each kind of job has its own task and queue."""
 
+import importlib.metadata
 import os
 from datetime import UTC, datetime
 
-import procrastinate
 from kit import MAIL_KINDS, Fields, add_jobs, main, queue_of, report_start, run_job
+
+if os.environ.get("PEER_RELEASE") == "2.0.0":
+    # It asks for metadata that it doesn't have, which is an error since Python 3.15.
+    metadata = type(importlib.metadata.metadata("procrastinate"))
+    metadata.__getitem__ = metadata.get
+
+import procrastinate
 
 KINDS = ("mail", "invoice", "report", "sync", *MAIL_KINDS)
 ONE_QUEUE = os.environ.get("PEER_QUEUE")
