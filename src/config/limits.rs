@@ -7,8 +7,16 @@ use super::validate::{switch, time, words, zone};
 use crate::model::Limits;
 use crate::text::did_you_mean;
 
-const KEYS: [&str; 7] =
-    ["oldest_ready", "expect_every", "ignore", "longest_run", "on_demand", "rescue_after", "zone"];
+const KEYS: [&str; 8] = [
+    "oldest_ready",
+    "expect_every",
+    "ignore",
+    "longest_run",
+    "on_demand",
+    "own_columns",
+    "rescue_after",
+    "zone",
+];
 
 /// There are no such limits by default, so the example shows some as a comment.
 const EXAMPLE: &str = r#"
@@ -19,6 +27,7 @@ const EXAMPLE: &str = r#"
 # on_demand = true         # workers start only when there's work, so it's no problem that there is none
 # rescue_after = "2h"      # when the library takes a running job for lost, if that's a setting of the library
 # zone = "Europe/Berlin"   # the application's time zone, if the table stores times without one
+# own_columns = ["shop"]   # columns that your application has added to the library's table
 #
 # [limits.oban."reports/App.Monthly"]
 # oldest_ready = "1h"
@@ -42,6 +51,7 @@ pub(super) fn to_toml(all: &[Limits]) -> String {
             ("rescue_after", limits.rescue_after_s.as_ref().map(show_seconds)),
             ("on_demand", limits.on_demand.as_ref().map(show)),
             ("zone", limits.zone.as_ref().map(show)),
+            ("own_columns", (!limits.own_columns.is_empty()).then(|| show(&limits.own_columns))),
             ("ignore", (!limits.ignore.is_empty()).then(|| show(&limits.ignore))),
         ];
         for (name, value) in values {
@@ -94,12 +104,13 @@ fn read_table(queue: &str, job_type: Option<&String>, section: &Section) -> Resu
                 }
             }
             "on_demand" => limits.on_demand = Some(switch(&entry.value).map_err(wrong)?),
-            "rescue_after" | "zone" if job_type.is_some() || queue.contains(':') => {
+            "own_columns" | "rescue_after" | "zone" if job_type.is_some() || queue.contains(':') => {
                 let library = queue.split(':').next().unwrap_or(queue);
                 return Err(wrong(format!(
                     "is a setting of the whole library; put it in [limits.{library}]"
                 )));
             }
+            "own_columns" => limits.own_columns = words(&entry.value).map_err(wrong)?,
             "rescue_after" => limits.rescue_after_s = seconds()?,
             "zone" => limits.zone = Some(zone(&entry.value).map_err(wrong)?),
             _ => return Err(wrong(format!("unknown key{}", did_you_mean(key, KEYS)))),

@@ -91,6 +91,7 @@ pub(crate) async fn run_checks_within(
         let profile =
             unfitted.iter().find(|profile| profile.relation() == relation).unwrap_or(queue.profile());
         checks.run(checks_of_queue(session, queue, profile, worker)).await;
+        checks.found.extend(queue.newer_release().map(|text| Check::pass("library release", text)));
         checks.found.push(channel::queue_channel(queue));
         checks.found.extend(paging::gaps(queue));
         for finding in &mut checks.found[from..] {

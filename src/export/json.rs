@@ -42,6 +42,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
         "queue": s.queue,
         "relation": properties.map(|f| &f.relation),
         "guessed": properties.is_some_and(|f| f.is_guessed),
+        "library_release": properties.and_then(|f| f.release.as_ref()),
         "channel": properties.and_then(|f| f.channel.as_ref()),
         "channels": properties.map(|f| f.all_channels().collect::<Vec<_>>()),
         "taken_at": s.taken_at,

@@ -8,9 +8,9 @@ use tokio::join;
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
     Operator, careful_retry, caveats, command, hidden_jobs, listed, matching, one_job, operator_name,
-    release, running_jobs, undo,
+    release, running_jobs, undo, unknowns,
 };
-use crate::model::{Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
+use crate::model::{Consent, Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError, WriteReview};
@@ -22,8 +22,9 @@ impl Operator {
         name: &str,
         action: JobAction,
         asked: &Which,
+        consent: &Consent,
     ) -> Result<Preview, QueueError> {
-        let (options, has_folder) = ((self.options)(name), self.audit.is_some());
+        let (options, audit) = ((self.options)(name), self.audit.clone());
         let (session, queue) = self.open_queue(name).await?;
         let case = find_case(session, queue, action, asked).await?;
         if let Some(mut why) = queue.case_refusal(case) {
@@ -34,7 +35,12 @@ impl Operator {
             }
             return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
-        let operation = Operation::Jobs { queue: name.to_owned(), action, which: asked.clone() };
+        let operation = Operation::Jobs {
+            queue: name.to_owned(),
+            action,
+            which: asked.clone(),
+            consent: consent.clone(),
+        };
         let (effect, details) = split_effect(queue.case(case).effect.as_deref().unwrap_or_default());
         let mut preview = Preview::new(operation, "", effect);
         details.clone_into(&mut preview.details);
@@ -44,11 +50,25 @@ impl Operator {
         let is_release = action == JobAction::Release;
         let doubt =
             async { if is_release { queue.lease_doubt(session).await } else { Ok(LeaseDoubt::default()) } };
-        let (doubt, now, may_hide_jobs) =
-            join!(doubt, queue::server_now(session), Box::pin(queue.may_hide_rows(session)));
-        let (doubt, now, may_hide_jobs) = (doubt?, now?, may_hide_jobs?);
+        let own_columns = unknowns::answered_columns(queue, audit.as_deref(), consent, &mut preview);
+        let (doubt, now, may_hide_jobs, unknown_columns) = join!(
+            doubt,
+            queue::server_now(session),
+            Box::pin(queue.may_hide_rows(session)),
+            Box::pin(queue.unknown_columns(session, &own_columns))
+        );
+        let (doubt, now, may_hide_jobs, unknown_columns) = (doubt?, now?, may_hide_jobs?, unknown_columns?);
         let which = with_fixed_times(queue, asked, now)?;
-        let scene = one_job::Scene { session, queue, action, doubt: &doubt, now, may_hide_jobs };
+        let scene = one_job::Scene {
+            session,
+            queue,
+            action,
+            doubt: &doubt,
+            now,
+            may_hide_jobs,
+            unknown_columns: &unknown_columns,
+            allows_unknown: consent.allows_unknown,
+        };
         let mut last_added = None;
         match &which {
             Which::Job(id) => one_job::preview(scene, &mut preview, id).await?,
@@ -60,6 +80,7 @@ impl Operator {
                 last_added = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
             }
         }
+        Box::pin(unknowns::complete(scene, &mut preview, &which)).await?;
         if let Some(why) = &doubt.why {
             match &mut preview.refusal {
                 Some(refusal) => *refusal += &format!("; {why}"),
@@ -101,12 +122,13 @@ impl Operator {
         }
         if action == JobAction::GiveUp {
             preview.warnings.extend(running_jobs::warnings(queue, &preview));
-            let limit = undo::limit(queue, has_folder).filter(|_| saves_any(queue, &preview));
+            let limit = undo::limit(queue, audit.is_some()).filter(|_| saves_any(queue, &preview));
             preview.warnings.extend(limit.map(|limit| caveats::sentence(&limit)));
             if which.filter().is_some() {
                 preview.ask_to_type();
             }
         }
+        let options = if consent.allows_unknown { format!(" --allow-unknown{options}") } else { options };
         preview.command = command::of(action, &which, &preview, last_added, &options);
         Ok(preview)
     }

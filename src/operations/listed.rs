@@ -6,6 +6,7 @@ use std::collections::{HashMap, HashSet};
 use super::batches::{NAMED, Tally};
 use super::examples::add_types;
 use super::one_job::{DECLINED, REPEAT_GIVE_UP, Scene, add_live, case_of, changed_text, describe};
+use super::unknowns::hold_back;
 use crate::model::{
     ActionEvent, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Message, MessageSink,
     Preview, ShownJob,
@@ -72,6 +73,9 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     if queue.has_rules(action) {
         leave_out_skipped(scene, preview).await?;
     }
+    let jobs = preview.jobs.clone();
+    let held = Box::pin(hold_back(scene, preview, &jobs)).await?;
+    leave_out(preview, &held);
     let types = Vec::from_iter(preview.jobs.iter().filter_map(|job| types.get(&job.version)));
     add_types(preview, types.into_iter().map(String::as_str));
     preview.target = counted(preview.jobs.len() as u64, "job");
@@ -120,13 +124,18 @@ async fn leave_out_skipped(scene: Scene<'_>, preview: &mut Preview) -> Result<()
             skipped.insert(foreseen.version, skip.text);
         }
     }
+    leave_out(preview, &skipped);
+    Ok(())
+}
+
+/// `skipped` has the reasons by version.
+fn leave_out(preview: &mut Preview, skipped: &HashMap<String, String>) {
     preview.jobs.retain(|job| !skipped.contains_key(&job.version));
     for job in &mut preview.listed {
         if let Some(why) = job.row.as_ref().ok().and_then(|row| skipped.get(&row.version)) {
             job.row = Err(format!("left alone: {why}"));
         }
     }
-    Ok(())
 }
 
 /// Collects the result of each job of a list.

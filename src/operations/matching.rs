@@ -6,7 +6,7 @@ use super::batches::NAMED;
 use super::caveats::sentence;
 use super::one_job::Scene;
 use super::type_names::{ask_for_full_name, types_shortened_to};
-use super::{careful_retry, caveats, examples, ids, near_misses};
+use super::{careful_retry, caveats, examples, ids, near_misses, unknowns};
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
@@ -23,7 +23,7 @@ pub(super) async fn preview(
     only: &JobMatch,
 ) -> Result<Option<DateTime<Utc>>, Error> {
     let Scene { session, queue, action, now, .. } = scene;
-    let found = queue.matching_jobs(session, action, only, MAX_JOBS).await?;
+    let found = unknowns::matching_jobs(scene, preview, only, MAX_JOBS).await?;
     examples::add_facts(preview, &found.jobs, only, now);
     let more = found.more;
     let mut last_added = None;

@@ -16,6 +16,7 @@ mod listed;
 mod matching;
 mod near_misses;
 mod one_job;
+mod own_columns;
 mod pauses;
 mod release;
 mod running_jobs;
@@ -23,6 +24,7 @@ mod sessions;
 pub(crate) mod type_names;
 mod undo;
 mod undo_file;
+mod unknowns;
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -180,8 +182,10 @@ impl Operator {
             // A queue may be new, or changed by a migration.
             *queues = None;
         }
-        let preview = match operation {
-            Operation::Jobs { queue, action, which } => self.preview_jobs(queue, *action, which).await,
+        let mut preview = match operation {
+            Operation::Jobs { queue, action, which, consent } => {
+                self.preview_jobs(queue, *action, which, consent).await
+            }
             Operation::Wake { queue } => self.preview_wake(queue).await,
             Operation::Pause { queue, job_type, on } => self.preview_pause(queue, job_type, *on).await,
             Operation::Undo { queue, file, same_database } => {
@@ -190,10 +194,25 @@ impl Operator {
             Operation::End { .. } => Ok(preview_end(operation.clone())),
         };
         self.is_fresh = false;
+        if let Ok(preview) = &mut preview {
+            preview.warnings.extend(self.newer_release(operation).map(|text| caveats::sentence(&text)));
+        }
         if matches!(&preview, Err(QueueError::Pg(e)) if e.is_session_lost()) {
             self.open = None;
         }
         preview
+    }
+
+    /// Says so if the operation writes to the tables of a release that's newer than its profile.
+    fn newer_release(&self, operation: &Operation) -> Option<String> {
+        let name = match operation {
+            Operation::Jobs { queue, .. }
+            | Operation::Pause { queue, .. }
+            | Operation::Undo { queue, .. } => queue,
+            Operation::Wake { .. } | Operation::End { .. } => return None,
+        };
+        let (_, queues) = self.open.as_ref()?;
+        queues.as_ref()?.iter().find(|queue| queue.name() == name)?.newer_release()
     }
 
     /// Runs a confirmed operation. Writes it to the audit file, even if the server didn't respond.
@@ -212,7 +231,9 @@ impl Operator {
         };
         let began = chrono::Utc::now();
         let mut changed = match &preview.operation {
-            Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
+            Operation::Jobs { queue, action, which, .. } => {
+                self.run_jobs(preview, queue, *action, which).await
+            }
             Operation::Wake { queue } => self.wake(queue).await.map(plain),
             Operation::Pause { queue, job_type, on } => {
                 self.pause(preview, queue, job_type, *on).await.map(plain)
@@ -222,9 +243,11 @@ impl Operator {
             }
             Operation::End { how, session, .. } => self.end_session(*how, session).await.map(plain),
         };
-        if let (Ok(JobsChanged { ended, .. }), Some(hidden)) = (&mut changed, &preview.hidden_jobs) {
-            ended.ok = false;
-            ended.text += &format!("; {hidden}");
+        if let Ok(JobsChanged { ended, .. }) = &mut changed {
+            for missed in preview.unknowns.held_back.iter().chain(&preview.hidden_jobs) {
+                ended.ok = false;
+                ended.text += &format!("; {missed}");
+            }
         }
         let mut lines =
             self.audit_lines(Line::new(&self.conninfo.address(), queue, how), preview, &changed);

@@ -8,7 +8,7 @@ use crate::model::{Hindrance, Holder, JobAction, JobFacts, JobRow, JobState, Pre
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
 use crate::queue::profile::{ActionCase, Stop};
-use crate::queue::{Fate, LeaseDoubt, Queue};
+use crate::queue::{Fate, LeaseDoubt, Queue, UnknownColumn};
 use crate::text::{age, ago, clean, job_name};
 
 pub(super) const DECLINED: &str = "its library doesn't allow it yet";
@@ -28,6 +28,8 @@ pub(super) struct Scene<'a> {
     pub now: DateTime<Utc>,
     /// Whether row security may hide some from this role.
     pub may_hide_jobs: bool,
+    pub unknown_columns: &'a [UnknownColumn],
+    pub allows_unknown: bool,
 }
 
 impl Scene<'_> {

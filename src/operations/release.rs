@@ -116,7 +116,12 @@ mod tests {
     fn preview(leases: &str) -> Preview {
         let which = Which::All(JobMatch::default());
         let mut preview = Preview::new(
-            Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which },
+            Operation::Jobs {
+                queue: "jobs".into(),
+                action: JobAction::Release,
+                which,
+                consent: Default::default(),
+            },
             "",
             "",
         );

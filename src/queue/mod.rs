@@ -132,6 +132,7 @@ struct Inner {
     has_pages: bool,
     types: sql::Types,
     completed: discover::Completed,
+    schema_version: discover::SchemaVersion,
     /// The sequence behind the id column.
     sequence: Option<IdSequence>,
     /// The schema that the functions of its indexes need in the search_path.
@@ -300,6 +301,7 @@ impl Queue {
             channel: self.channel().map(clean),
             channels: self.channels().map(clean).collect(),
             library: self.library_name().map(str::to_owned),
+            release: self.library_release().cloned(),
             work: self.work_facts(),
             is_guessed: p.is_guessed(),
             asks_before: self.asks_before(),

@@ -20,6 +20,7 @@ mod program;
 mod rows;
 mod search;
 mod undo;
+mod unknowns;
 mod wakeups;
 mod workers;
 
@@ -128,6 +129,8 @@ fn one(
     row.found.push(("wake-ups", heard));
     let own = jobs::counts(&driver)?;
     row.found.push(("counts as the library's own", counts_are(&conninfo, &own)));
+    row.found
+        .push(("columns and states", runtime.block_on(unknowns::are_listed(&conninfo, wanted.newest))));
     if search::LIBRARIES.contains(&name) {
         row.found.push(("search as the library's own", search::judge(&driver, &conninfo)));
     }
@@ -161,6 +164,12 @@ fn one(
     }
     if undo::LIBRARIES.contains(&name) {
         row.found.push(("jobs after an undo", runtime.block_on(undo::judge(name, &driver, &databases))));
+    }
+    if let Some(library) = unknowns::ALTERED.iter().find(|library| library.name == name) {
+        row.found.push((
+            "a new column and state",
+            runtime.block_on(unknowns::judge(library, &driver, &databases)),
+        ));
     }
     if wanted.million && !is_older {
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));

@@ -169,7 +169,12 @@ fn keys_act_on_the_selected_row_of_every_list() {
     let jobs = jobs_of_mail(END);
     let running = Which::Job(jobs.jobs.value().unwrap()[0].id.clone());
     send(&mut app, END as f64, Message::Jobs(Box::new(jobs)));
-    let release = Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which: running };
+    let release = Operation::Jobs {
+        queue: "jobs".into(),
+        action: JobAction::Release,
+        which: running,
+        consent: Default::default(),
+    };
     assert_eq!(asked(&keys(&mut app, "r")), release);
 }
 

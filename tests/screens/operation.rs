@@ -71,7 +71,8 @@ fn each_key_previews_its_operation_and_runs_it_exactly_once() {
     ] {
         let mut app = on_job(id);
         let which = Which::Job(id.into());
-        let operation = Operation::Jobs { queue: "jobs".into(), action, which };
+        let operation =
+            Operation::Jobs { queue: "jobs".into(), action, which, consent: Default::default() };
         assert_eq!(keys(&mut app, key), [Intent::Preview(operation.clone())]);
         assert_eq!(keys(&mut app, "\ny"), [], "nothing is known about it yet");
         let other = Operation::Wake { queue: "jobs".into() };
@@ -100,6 +101,22 @@ fn a_preview_that_would_change_nothing_is_a_refusal() {
 }
 
 #[test]
+fn a_job_with_an_unknown_column_asks_whose_column_that_is_and_can_be_retried_anyway() {
+    let own = Consent { own_columns: vec!["tenant_id".into()], ..Consent::default() };
+    for (key, expected) in [("+", own), ("!", Consent { allows_unknown: true, ..Consent::default() })] {
+        let mut app = on_job("4400");
+        let mut shown = preview(asked(&keys(&mut app, "a")), "job 4400", None, 1);
+        shown.refusal = Some("left alone".into());
+        shown.unknowns.columns.push("tenant_id".into());
+        shown.unknowns.held_back = Some("1 job left alone".into());
+        act(&mut app, ActionEvent::Preview(Box::new(shown)));
+        assert_shows(&app, (80, 24), &["Has your application added the column tenant_id?"]);
+        let Operation::Jobs { consent, .. } = asked(&keys(&mut app, key)) else { panic!("no retry") };
+        assert_eq!(consent, expected);
+    }
+}
+
+#[test]
 fn a_result_with_an_undo_file_stays_open_and_leaves_the_verdict_its_colour() {
     let mut app = on_job("4800");
     let colour = |app: &App| super::view::buffer(app, &super::pictures::dark(), (120, 36))[(4, 2)].style();
@@ -117,7 +134,12 @@ fn releasing_a_live_lease_needs_its_job_id_typed() {
     let mut app = busy();
     let shown = ask(&mut app, "3r", Some(("the job id", "4700")), 1);
     let which = Which::Job("4700".into());
-    let release = Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which };
+    let release = Operation::Jobs {
+        queue: "jobs".into(),
+        action: JobAction::Release,
+        which,
+        consent: Default::default(),
+    };
     assert_eq!(shown.operation, release);
     assert_eq!(keys(&mut app, "\ny\nq\n"), []);
     press(&mut app, Key::Backspace);
@@ -132,7 +154,12 @@ fn releasing_all_leases_of_a_worker_needs_its_name_typed() {
     let shown = ask(&mut app, "4r", Some(("the worker's name", "mail-worker-7")), 3);
     let only = JobMatch { workers: Some(vec!["mail-worker-7".into()]), live: true, ..JobMatch::default() };
     let which = Which::All(only);
-    let release = Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which };
+    let release = Operation::Jobs {
+        queue: "jobs".into(),
+        action: JobAction::Release,
+        which,
+        consent: Default::default(),
+    };
     assert_eq!(shown.operation, release);
     assert_eq!(keys(&mut app, "mail-worker-\n"), []);
     assert_eq!(keys(&mut app, "7\n"), run(shown));
@@ -345,7 +372,12 @@ fn job_keys_take_the_jobs_of_the_selected_type_cause_or_worker() {
         ("fx", JobAction::GiveUp, of_cause),
         ("4r", JobAction::Release, of_worker),
     ] {
-        let expected = Operation::Jobs { queue: "jobs".into(), action, which: Which::All(only) };
+        let expected = Operation::Jobs {
+            queue: "jobs".into(),
+            action,
+            which: Which::All(only),
+            consent: Default::default(),
+        };
         assert_eq!(asked(&keys(&mut busy(), pressed)), expected, "{pressed}");
     }
 }

@@ -389,7 +389,12 @@ fn the_sort_order_and_the_selected_lease_survive_new_samples() {
     assert_eq!(app.table(List::Leases).selection.key().unwrap().id, "4743");
     assert_eq!(app.table(List::Leases).selection.row(), 3);
     let which = Which::Job("4743".into());
-    let release = Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which };
+    let release = Operation::Jobs {
+        queue: "jobs".into(),
+        action: JobAction::Release,
+        which,
+        consent: Default::default(),
+    };
     assert_eq!(asked(&keys(&mut app, "r")), release);
 }
 

@@ -72,6 +72,7 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
 
 pub fn server() -> Server {
     let queue = |name: &str, channel: &str| QueueFacts {
+        release: None,
         asks_before: Vec::new(),
         is_guessed: false,
         is_channel_assumed: false,

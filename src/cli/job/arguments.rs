@@ -79,6 +79,9 @@ pub struct OperationArgs {
     /// Or give up running jobs by their ids. Some libraries then ask the job to stop.
     #[arg(long)]
     pub live: bool,
+    /// Also change jobs that are left alone because of a column or a release of their library that pgwake doesn't know.
+    #[arg(long)]
+    pub allow_unknown: bool,
     /// Print what would be done, and change nothing.
     #[arg(long)]
     pub dry_run: bool,

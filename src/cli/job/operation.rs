@@ -15,7 +15,9 @@ use crate::cli::signals::QuitSignals;
 use crate::cli::{
     Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err, print_warnings,
 };
-use crate::model::{ActionEvent, Ended, JobAction, Message, MessageSink, Operation, Preview, Which};
+use crate::model::{
+    ActionEvent, Consent, Ended, JobAction, Message, MessageSink, Operation, Preview, Which,
+};
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
 use crate::text::{clean, count, counted, quote_shell};
@@ -24,7 +26,13 @@ pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: 
     let command = action.command();
     args.complete_ids(&command)?;
     let which = args.which(&command, action)?;
-    let operation = |queue: &str| Operation::Jobs { queue: queue.to_owned(), action, which: which.clone() };
+    let consent = Consent { allows_unknown: args.allow_unknown, ..Consent::default() };
+    let operation = |queue: &str| Operation::Jobs {
+        queue: queue.to_owned(),
+        action,
+        which: which.clone(),
+        consent: consent.clone(),
+    };
     run_each(connect, action.word(), &args, Queues::With(&args.ids), operation).await
 }
 
@@ -245,11 +253,19 @@ struct Dialogue<'a> {
 impl Dialogue<'_> {
     /// `place` begins a line with the queue's name, if there are several queues.
     async fn act(&mut self, operation: &Operation, place: &str) -> Step {
-        let args = self.args;
         let preview = tokio::select! {
             preview = self.operator.preview(operation) => preview.map_err(|e| failed_preview(operation, &e).refusal)?,
             _ = self.signals.next() => return Err(None),
         };
+        let advice = preview.unknowns.held_back.as_ref().map(|_| preview.unknowns.advice.clone());
+        match (self.act_on(preview, operation, place).await, advice) {
+            (Err(Some(why)), Some(advice)) => Err(Some(format!("{why}; {advice}"))),
+            (step, _) => step,
+        }
+    }
+
+    async fn act_on(&mut self, preview: Preview, operation: &Operation, place: &str) -> Step {
+        let args = self.args;
         if let Some(why) = &preview.refusal {
             self.output.refusals(&preview)?;
             if matches!(operation, Operation::Jobs { which: Which::Job(_), .. } | Operation::Undo { .. }) {
@@ -271,7 +287,7 @@ impl Dialogue<'_> {
             {
                 self.operator.save_empty_give_up(queue).await.map_err(|e| e.to_string())?;
             }
-            if preview.hidden_jobs.is_some() {
+            if preview.hidden_jobs.is_some() || preview.unknowns.held_back.is_some() {
                 return Err(Some(format!("{why}{live}")));
             }
             return say(&format!("{place}{why}{live}\n"));
@@ -282,7 +298,7 @@ impl Dialogue<'_> {
         if args.dry_run {
             say(&self.would_do(&preview, place))?;
             self.output.refusals(&preview)?;
-            return preview.hidden_jobs.map_or(Ok(()), |why| Err(Some(why)));
+            return preview.hidden_jobs.or(preview.unknowns.held_back).map_or(Ok(()), |why| Err(Some(why)));
         }
         if !args.yes {
             self.ask(&preview, place).await?;

@@ -37,6 +37,7 @@ pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
     let limits = &spelled_like(limits, found.iter().chain(&saved));
     set_rescue_times(&mut found, limits)?;
     set_zones(&mut found, limits)?;
+    set_own_columns(&mut found, limits);
     if let Some(queue) = &connect.queue {
         keep_queue(&mut found, queue)?;
     }
@@ -105,6 +106,7 @@ fn with_limits(mut profiles: Vec<Profile>, limits: &[Limits]) -> Vec<Profile> {
     for limits in spelled_like(limits, &profiles).chunks(1) {
         let _ = set_rescue_times(&mut profiles, limits);
         let _ = set_zones(&mut profiles, limits);
+        set_own_columns(&mut profiles, limits);
     }
     profiles
 }
@@ -158,4 +160,13 @@ fn set_zones(profiles: &mut [Profile], limits: &[Limits]) -> Outcome {
         }
     }
     Ok(())
+}
+
+/// Applies `own_columns` from the configuration file.
+fn set_own_columns(profiles: &mut [Profile], limits: &[Limits]) {
+    for limits in limits.iter().filter(|limits| !limits.own_columns.is_empty()) {
+        for profile in profiles.iter_mut().filter(|profile| limits.is_for_queue(profile.usual_name())) {
+            profile.set_own_columns(&limits.own_columns);
+        }
+    }
 }

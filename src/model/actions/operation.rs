@@ -109,6 +109,8 @@ pub enum Operation {
         queue: String,
         action: JobAction,
         which: Which,
+        #[serde(default, skip_serializing_if = "Consent::is_none")]
+        consent: Consent,
     },
     /// Cancels or terminates a session. `blocks` describes the sessions that are waiting for it.
     End {
@@ -134,6 +136,33 @@ pub enum Operation {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         same_database: bool,
     },
+}
+
+/// A person's answers about the things that a library's profile doesn't know.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Consent {
+    /// Also takes the jobs that such a thing would hold back.
+    pub allows_unknown: bool,
+    /// Columns that the application has added. The preview remembers them for later operations.
+    pub own_columns: Vec<String>,
+}
+
+impl Consent {
+    fn is_none(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// What the jobs of a preview have that their library's profile doesn't know.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Unknowns {
+    /// The columns in which they have a value, with their exact names.
+    pub columns: Vec<String>,
+    /// Such as `3 jobs left alone: …`. The operation is then no success, whatever it changes.
+    pub held_back: Option<String>,
+    /// How a command gets past that.
+    pub advice: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -271,6 +300,8 @@ pub struct Preview {
     /// Why the operation may miss jobs that it can't see. It's then no success, whatever it changes.
     #[serde(skip)]
     pub(crate) hidden_jobs: Option<String>,
+    #[serde(skip)]
+    pub(crate) unknowns: Unknowns,
     /// Each [`LikelyHarm`](super::drain::LikelyHarm) among the warnings. A command refuses, and the dashboard has a person type.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<String>,
@@ -313,6 +344,7 @@ impl Preview {
             jobs: Vec::new(),
             left_out: None,
             hidden_jobs: None,
+            unknowns: Unknowns::default(),
             differences: Vec::new(),
             command: String::new(),
             takes_live_jobs: false,

@@ -251,6 +251,9 @@ pub struct Limits {
     pub on_demand: Option<bool>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect_every_s: Option<f64>,
+    /// Columns that the application has added to a library's table.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub own_columns: Vec<String>,
     /// Names of findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignore: Vec<String>,

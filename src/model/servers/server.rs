@@ -45,6 +45,9 @@ pub struct QueueFacts {
     pub channels: Vec<String>,
     /// The library that owns the table. `None` for a plain profile.
     pub library: Option<String>,
+    /// `None` if the library doesn't number its schemas, or if that number couldn't be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<LibraryRelease>,
     /// For an application's table whose profile has no `fencing` with a lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub work: Option<WorkFacts>,
@@ -72,6 +75,15 @@ pub struct WorkFacts {
     /// No answer in the dashboard can end the refusal.
     #[serde(default)]
     pub is_final: bool,
+}
+
+/// The number that a library has given its schema.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LibraryRelease {
+    pub schema_version: String,
+    /// The highest number that the profile knows.
+    pub newest_known: String,
+    pub is_newer: bool,
 }
 
 impl QueueFacts {

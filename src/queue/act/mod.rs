@@ -10,10 +10,12 @@ mod pause;
 mod saved;
 mod sql;
 mod undo;
+mod unknown_parts;
 
 pub(crate) use failed_again::Aim;
 pub use job_actions::{Audit, Change};
 pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
-pub(crate) use matching::{Matched, Spared};
+pub(crate) use matching::{Matched, Matches, Spared};
 pub(crate) use saved::{Restorable, SavedBatch, Saver, UndoColumns, UndoPlan};
 pub(crate) use undo::TableIdentity;
+pub(crate) use unknown_parts::UnknownColumn;

@@ -11,6 +11,7 @@ use tokio_postgres::types::{Json, Type};
 use super::channels::Channels;
 use super::complete::{Derived, DoubtedTimes, Opening};
 use super::last_change::use_last_change;
+use super::library_release::read_schema_version;
 use super::listing::find_library_table;
 use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
@@ -436,12 +437,18 @@ impl Queue {
         let Derived { sql, mut channels, completed } =
             Box::pin(derive(session, &profile, &table.shape, met.as_ref(), batch)).await?;
         let mut types;
+        let mut has_schema_version = false;
         let (mut library, missing) = if let Some(mut library) = sql {
             let met = match met {
                 Some(met) => met,
                 None => find_met_conditions(session, &library).await?,
             };
+            has_schema_version = !library.schema_version.is_empty();
             library.keep_fitting(&met);
+            let status = library.job.status.as_deref().and_then(column_name);
+            if let Some(column) = status.and_then(|name| table.shape.column(name)) {
+                library.note_allowed_states(column);
+            }
             // Their SQL has its zone only now.
             pauses = pauses.and(library.pauses.clone());
             if let Some(query) = &library.channels_sql {
@@ -486,7 +493,11 @@ impl Queue {
             is_sampled && profile.schema != "pgwake" && !table.is_tiny
         };
         let trials = if checks_plans { builder.trials() } else { Vec::new() };
-        let mut missing = find_missing(session, missing, &trials, &library, &relation).await?;
+        let (missing, schema_version) = join!(
+            find_missing(session, missing, &trials, &library, &relation),
+            Box::pin(read_schema_version(session, &library, has_schema_version))
+        );
+        let (mut missing, schema_version) = (missing?, schema_version?);
         if has_pages {
             Box::pin(place_states(session, &builder, &mut missing)).await?;
         }
@@ -514,6 +525,7 @@ impl Queue {
             completed,
             sequence,
             index_schema,
+            schema_version,
             missing,
             refused: Default::default(),
             postponed: Default::default(),

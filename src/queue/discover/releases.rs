@@ -16,6 +16,8 @@ pub(crate) struct UnsupportedRelease {
     pub table: String,
     /// One line: the library, its release, whether that's too old or too new, and the supported range.
     pub text: String,
+    /// Whether only its version number is too high. Its queue then opens, and each write is judged.
+    is_only_newer: bool,
 }
 
 /// The supported releases of a library.
@@ -133,8 +135,14 @@ pub(crate) async fn unsupported_releases(session: &Session) -> Result<Vec<Unsupp
         let versions = read_versions(session, batch).await?;
         found.extend(batch.iter().enumerate().filter_map(|(at, table)| {
             let fits = profiles.iter().any(|profile| table.fits(profile));
-            let text = table.describe(versions.get(&at).copied(), fits)?;
-            Some(UnsupportedRelease { schema: table.schema.clone(), table: table.name.clone(), text })
+            let version = versions.get(&at).copied();
+            Some(UnsupportedRelease {
+                schema: table.schema.clone(),
+                table: table.name.clone(),
+                text: table.describe(version, fits)?,
+                is_only_newer: fits
+                    && version.zip(table.versions).is_some_and(|(it, known)| it > known.newest),
+            })
         }));
     }
     Ok(found)
@@ -158,7 +166,8 @@ pub(crate) async fn release_warnings(session: &Session, profiles: &[Profile]) ->
     if !profiles.is_empty() && !profiles.iter().any(has_range) {
         return Vec::new();
     }
-    let found = unsupported_releases(session).await.unwrap_or_default();
+    let mut found = unsupported_releases(session).await.unwrap_or_default();
+    found.retain(|release| !release.is_only_newer);
     let more = found.len().saturating_sub(WARNINGS) as u64;
     let mut lines: Vec<String> = found.into_iter().take(WARNINGS).map(|release| release.text).collect();
     if more > 0 {
@@ -243,5 +252,20 @@ impl JobTable {
              pgwake supports {library} {releases}{}; {advice}",
             numbers.unwrap_or_default()
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_range_ends_at_a_version_that_its_profile_names() {
+        for range in &RANGES {
+            let Some(versions) = &range.versions else { continue };
+            let profile = Profile::find(range.profile).unwrap();
+            let known = &profile.library().unwrap().schema_version;
+            assert!(known.iter().any(|sql| sql.newest == versions.newest.to_string()), "{}", range.library);
+        }
     }
 }

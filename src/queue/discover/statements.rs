@@ -67,6 +67,7 @@ impl Queue {
             pauses: old.pauses.clone(),
             types,
             completed: old.completed.clone(),
+            schema_version: old.schema_version.clone(),
             sequence: old.sequence.clone(),
             index_schema: old.index_schema.clone(),
             refused: Default::default(),

@@ -112,6 +112,8 @@ pub struct ActionSql {
     /// Jobs that the action changes without making them ready. The first rule that matches says how they end.
     #[serde(default)]
     pub outcomes: Vec<OutcomeRule>,
+    /// A condition on `t`: the action writes another job or a copy of this one, whose columns a newer release may change.
+    pub(crate) adds_row: Option<String>,
     /// A condition on the catalog. Where it's false, `otherwise` replaces this section.
     pub only_if: Option<String>,
     pub otherwise: Option<Box<ActionSql>>,
@@ -258,12 +260,13 @@ impl Library {
         sections.into_iter().chain(optional.into_iter().flatten())
     }
 
-    /// All texts but those of the actions.
+    /// All texts but those that only the actions need.
     pub(crate) fn reading_sql(&self) -> String {
         let mut library = self.clone();
         library.actions_mut().for_each(|action| *action = ActionSql::default());
         library.undo = None;
         library.calls_change.clear();
+        library.schema_version.clear();
         library.all_sql()
     }
 

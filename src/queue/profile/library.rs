@@ -15,10 +15,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::absent::{given, is_absent, no_text, no_time};
 use super::claim::{ClaimKeys, ClaimPatterns};
 use super::sections::{
-    ArgumentsSql, BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql,
-    WorkersSql,
+    ArgumentsSql, BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SchemaVersionSql,
+    SessionsSql, WorkersSql,
 };
-use super::{ActionSql, Partner, UndoSql};
+use super::{ActionSql, Column, Partner, UndoSql};
 use crate::model::{Counting, Fencing, JobState, Rescue, Served, Trouble};
 use crate::text::{clean, columns_of_row, quote_literal, time_text};
 
@@ -55,6 +55,15 @@ pub struct Library {
     /// `due bigint`, rules out only that type.
     #[serde(default)]
     pub(in crate::queue) lacks: Vec<String>,
+    /// The columns of the job table that the actions were compared with, besides those in `has`. Empty: no column is judged.
+    #[serde(default)]
+    pub compared_columns: Vec<String>,
+    /// The columns that the application has added, as the configuration lists them.
+    #[serde(skip)]
+    pub(in crate::queue) own_columns: Vec<String>,
+    /// Alternatives: the first one that fits the schema and the role is used.
+    #[serde(default)]
+    pub(in crate::queue) schema_version: Vec<SchemaVersionSql>,
     /// A second table whose name doesn't follow from that of the job table. It's `{partner}` and `{partner_literal}`.
     pub(in crate::queue) partner: Option<Partner>,
     /// The time zone of `timestamp without time zone` columns.
@@ -68,6 +77,9 @@ pub struct Library {
     pub(in crate::queue) scan_up_to: Option<u32>,
     /// Whether to look for rows that are in none of the states.
     pub(in crate::queue) other_states: Option<bool>,
+    /// Every value that the library has for `job.status`, also those that no state counts.
+    #[serde(default)]
+    pub state_words: Vec<String>,
     /// The condition for rows in any state, if there's a simpler one than those of the states.
     #[serde(skip)]
     pub(in crate::queue) known_rows: Option<String>,
@@ -427,7 +439,16 @@ impl Library {
     }
 
     pub(in crate::queue) fn shows_other_states(&self) -> bool {
-        self.other_states.unwrap_or(self.is_of_application() && self.job.status.is_some())
+        let has_words = self.is_of_application() || !self.state_words.is_empty();
+        self.other_states.unwrap_or(has_words && self.job.status.is_some())
+    }
+
+    /// Spares the search for rows in no state, if the type of the state's column allows only known words.
+    pub(in crate::queue) fn note_allowed_states(&mut self, column: &Column) {
+        let is_closed = column.not_null && !column.labels.is_empty();
+        if is_closed && column.labels.iter().all(|word| self.state_words.contains(word)) {
+            self.other_states.get_or_insert(false);
+        }
     }
 
     pub(in crate::queue) fn due_time(&self) -> Option<&String> {

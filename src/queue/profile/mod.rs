@@ -273,6 +273,13 @@ impl Profile {
         true
     }
 
+    /// Names the columns that the application has added to its library's table.
+    pub(crate) fn set_own_columns(&mut self, names: &[String]) {
+        if let Form::Sql(library) = &mut self.form {
+            library.own_columns = names.to_vec();
+        }
+    }
+
     /// Sets the zone of all times without one. Returns whether the profile can have such times.
     pub(crate) fn configure_zone(&mut self, zone: &str) -> bool {
         match &mut self.form {

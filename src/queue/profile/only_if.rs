@@ -19,6 +19,7 @@ impl Library {
         all.extend(self.job_log.iter().map(|log| &log.only_if));
         all.extend(self.recurring.iter().map(|recurring| &recurring.only_if));
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
+        all.extend(self.schema_version.iter().map(|version| &version.only_if));
         all.extend(self.workers.iter().map(|workers| &workers.only_if));
         let lookups = [
             &self.leader,
@@ -60,6 +61,7 @@ impl Library {
         self.job_log.retain(|log| fits(&log.only_if));
         self.recurring.retain(|recurring| fits(&recurring.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));
+        self.schema_version.retain(|version| fits(&version.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));
         for lookup in [
             &mut self.leader,

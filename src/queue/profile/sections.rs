@@ -104,6 +104,17 @@ pub(in crate::queue) struct LookupSql {
     pub otherwise: Option<Box<LookupSql>>,
 }
 
+/// The number that a library gives its schema.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct SchemaVersionSql {
+    pub only_if: Option<String>,
+    /// Selects a number such as `50` or `1.13.1`, or null if this installation has none.
+    pub select: String,
+    /// The highest one that the actions were compared with. Further parts of the selected number don't count.
+    pub newest: String,
+}
+
 /// How often idle workers look for jobs by default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -45,6 +45,8 @@ const NOT_SENT: &[&str] = &[
     "name",
     "has",
     "lacks",
+    "compared_columns",
+    "state_words",
     "limits",
     "unknown",
     "late_result",
@@ -184,6 +186,7 @@ impl Library {
         Some(Self {
             is_zone_configured: self.is_zone_configured,
             profile_name: self.profile_name.clone(),
+            own_columns: self.own_columns.clone(),
             ..serde_json::from_value(all).ok()?
         })
     }

@@ -4,7 +4,7 @@ use super::place::place;
 use super::rows::{Rows, key_hints, plain_text, push_marked, push_wrapped};
 use super::{operation_text, text_field};
 use crate::model::{JobAction, Operation, Preview, Which};
-use crate::text::{counted, width};
+use crate::text::{clean, counted, width};
 use crate::tui::paint::{Piece, pieces_width, shorten, shorten_middle};
 use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
@@ -85,6 +85,7 @@ fn question(ui: Ui<'_>, popup: &Popup, cells: usize) -> Rows {
         (Phase::Over { ok, text }, _) => {
             let (mark, role) = if *ok { ("✔", Role::Ok) } else { ("▲", Role::Warn) };
             push_marked(ui, &mut rows, mark, text, role, cells);
+            push_unknowns(ui, &mut rows, popup, cells);
             for step in &popup.next_steps {
                 let purpose = crate::text::sentence(&step.purpose);
                 push_wrapped(
@@ -121,6 +122,7 @@ fn push_confirmation(ui: Ui<'_>, rows: &mut Rows, popup: &Popup, preview: &Previ
             push_marked(ui, rows, "▲", &warning, Role::Warn, cells);
         }
     }
+    push_unknowns(ui, rows, popup, cells);
     if let Some(burst) = popup.burst() {
         let only = format!("takes only the {} of the burst", counted(burst.jobs, "job"));
         rows.push(key_hints(ui, &[("b", &only)]));
@@ -131,6 +133,22 @@ fn push_confirmation(ui: Ui<'_>, rows: &mut Rows, popup: &Popup, preview: &Previ
             false => format!("Type {text} to confirm: "),
         };
         rows.push(text_field::after(ui, ui.piece(prompt, Role::Text), &popup.typed, popup.cursor, cells));
+    }
+}
+
+/// Asks about what the profile doesn't know.
+fn push_unknowns(ui: Ui<'_>, rows: &mut Rows, popup: &Popup, cells: usize) {
+    let mut keys = Vec::new();
+    if let Some(column) = popup.unknown_column() {
+        let question = format!("Has your application added the column {}?", clean(column));
+        push_wrapped(ui, rows, &question, Role::Text, cells);
+        keys.push(("+", "yes, remember that"));
+    }
+    if popup.holds_jobs_back() {
+        keys.push(("!", "leave no job out, this once"));
+    }
+    if !keys.is_empty() {
+        rows.push(key_hints(ui, &keys));
     }
 }
 

@@ -88,7 +88,7 @@ pub(super) fn in_full(ui: Ui<'_>, preview: &Preview, cells: usize) -> Rows {
 
 /// Why the workers of a release may be gone, and how long they've held their jobs. It's live, even while the screen is frozen.
 fn about_leases(ui: Ui<'_>, preview: &Preview) -> Option<Vec<String>> {
-    let Operation::Jobs { queue, action: JobAction::Release, which } = &preview.operation else {
+    let Operation::Jobs { queue, action: JobAction::Release, which, .. } = &preview.operation else {
         return None;
     };
     let queue = ui.app.live().queue(queue)?;

@@ -71,7 +71,14 @@ async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Chang
         }
     };
     if let Some(operator) = operator {
-        return operator.run(&Operation::Jobs { queue: operator.queue.clone(), action, which }).await;
+        return operator
+            .run(&Operation::Jobs {
+                queue: operator.queue.clone(),
+                action,
+                which,
+                consent: Default::default(),
+            })
+            .await;
     }
     let mut command = vec!["job", verb, "--yes"];
     command.extend(live.then_some("--live"));

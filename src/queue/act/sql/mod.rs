@@ -7,6 +7,7 @@ mod change;
 mod failed_again;
 mod find;
 mod undo;
+mod unknown_parts;
 
 use super::failed_again::Aim;
 use crate::queue::observe::Additions;

@@ -4,6 +4,7 @@ use crate::model::JobState;
 use crate::queue::sql::LibraryBuilder;
 use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
+use crate::text::quote_literal;
 
 const WORD: u32 = 64;
 const MAX_WORDS: u32 = 20;
@@ -16,14 +17,29 @@ pub(in crate::queue) struct OtherStatesSource {
 }
 
 impl LibraryBuilder<'_> {
-    /// The best first. Empty if some state keeps its rows in another table.
-    pub(super) fn other_states(&self) -> Vec<OtherStatesSource> {
-        let sources = || JobState::ALL.into_iter().flat_map(|state| self.l.sources(state));
-        if self.l.known_rows.is_none() && sources().any(|source| source.from.is_some()) {
-            return Vec::new();
+    /// The condition for rows that the profile knows. `None` if only a look at other tables could tell.
+    fn is_known_row(&self) -> Option<String> {
+        if self.l.known_rows.is_some() {
+            return self.l.known_rows.clone();
         }
-        let conditions: Vec<String> = sources().map(|source| format!("({})", source.condition)).collect();
-        let known = self.l.known_rows.clone().unwrap_or_else(|| conditions.join(" or "));
+        let mut conditions = Vec::new();
+        if let Some(status) = self.l.job.status.as_ref().filter(|_| !self.l.state_words.is_empty()) {
+            let words: Vec<String> = self.l.state_words.iter().map(|word| quote_literal(word)).collect();
+            conditions.push(format!("({status})::text in ({})", words.join(", ")));
+        }
+        for source in JobState::ALL.into_iter().flat_map(|state| self.l.sources(state)) {
+            if source.from.is_none() {
+                conditions.push(format!("({})", source.condition));
+            } else if self.l.state_words.is_empty() {
+                return None;
+            }
+        }
+        Some(conditions.join(" or "))
+    }
+
+    /// The best first.
+    pub(super) fn other_states(&self) -> Vec<OtherStatesSource> {
+        let Some(known) = self.is_known_row() else { return Vec::new() };
         let word = self.text(Some(self.l.job.status.as_ref().unwrap_or(&"''".to_owned())), WORD);
         let count = |from: String, is_whole| OtherStatesSource {
             statement: Statement::new(&format!(

@@ -4,7 +4,7 @@ use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
 use crate::model::{
     ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, NextStep, Operation,
-    Preview, Which,
+    Preview, Unknowns, Which,
 };
 use crate::search::parse_time_range;
 use crate::tui::state::editor::Cursor;
@@ -170,6 +170,23 @@ impl Popup {
         is_open && preview.jobs_in_back_off > 0 && self.typed.is_empty() && self.narrowing.is_none()
     }
 
+    /// What the jobs have that their profile doesn't know, while a person can answer that.
+    fn unknowns(&self) -> Option<&Unknowns> {
+        let preview =
+            self.preview.as_ref().filter(|_| self.typed.is_empty() && self.narrowing.is_none())?;
+        (self.phase == Phase::Asking || preview.refusal.is_some()).then_some(&preview.unknowns)
+    }
+
+    /// The column that `+` calls the application's.
+    pub(in crate::tui) fn unknown_column(&self) -> Option<&String> {
+        self.unknowns()?.columns.first()
+    }
+
+    /// Whether `!` adds the jobs that are held back.
+    pub(in crate::tui) fn holds_jobs_back(&self) -> bool {
+        self.unknowns().is_some_and(|unknowns| unknowns.held_back.is_some())
+    }
+
     fn preview_again(&mut self) -> Outcome {
         *self = Self::new(self.operation.clone(), None);
         Outcome::Send(Intent::Preview(self.operation.clone()))
@@ -245,6 +262,20 @@ impl Popup {
             && let Operation::Jobs { which: Which::All(only), .. } = &mut self.operation
         {
             only.ended_since = None;
+            return self.preview_again();
+        }
+        if key == Key::Char('+')
+            && let Some(column) = self.unknown_column().cloned()
+            && let Operation::Jobs { consent, .. } = &mut self.operation
+        {
+            consent.own_columns.push(column);
+            return self.preview_again();
+        }
+        if key == Key::Char('!')
+            && self.holds_jobs_back()
+            && let Operation::Jobs { consent, .. } = &mut self.operation
+        {
+            consent.allows_unknown = true;
             return self.preview_again();
         }
         if let Some(rest) =

@@ -84,7 +84,7 @@ pub(in crate::tui::state) fn preview_jobs(
     now: Now,
 ) -> Option<Intent> {
     writable_queue(app, action.word(), now)?;
-    open(app, Operation::Jobs { queue, action, which })
+    open(app, Operation::Jobs { queue, action, which, consent: Default::default() })
 }
 
 /// Asks the user to confirm `action` on the job of a dialog, which may be in another queue than the one shown.

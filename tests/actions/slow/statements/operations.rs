@@ -25,7 +25,10 @@ fn operator(db: &Db) -> (Operator, Arc<Mutex<Vec<ActionEvent>>>) {
 }
 
 async fn look(operator: &mut Operator, action: JobAction, which: Which) -> Preview {
-    operator.preview(&Operation::Jobs { queue: "jobs".into(), action, which }).await.unwrap()
+    operator
+        .preview(&Operation::Jobs { queue: "jobs".into(), action, which, consent: Default::default() })
+        .await
+        .unwrap()
 }
 
 fn all() -> Which {

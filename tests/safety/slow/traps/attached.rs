@@ -110,8 +110,15 @@ async fn a_function_whose_owner_changed_between_operations_does_not_run() {
     );
     let mut retry = async |id: &str| {
         let (queue, which) = ("jobs".to_owned(), Which::Job(id.to_owned()));
-        let preview =
-            operator.preview(&Operation::Jobs { queue, action: JobAction::Retry, which }).await.unwrap();
+        let preview = operator
+            .preview(&Operation::Jobs {
+                queue,
+                action: JobAction::Retry,
+                which,
+                consent: Default::default(),
+            })
+            .await
+            .unwrap();
         operator.run(&preview).await.unwrap()
     };
     assert!(retry("12").await.ok);

@@ -4,4 +4,5 @@ mod braces;
 mod library_details;
 mod library_variants;
 mod releases;
+mod unknowns;
 mod unusual_tables;

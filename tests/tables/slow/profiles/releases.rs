@@ -133,7 +133,6 @@ async fn an_unsupported_release_that_fits_a_profile_is_shown_with_a_warning() {
         format!("{PROCRASTINATE_2} create function {signature} returns void language sql as ''")
     };
     for (sql, name, problem) in [
-        (boss("pgboss", BOSS_12_19, 51), "pg-boss", "(schema version 51) is too new"),
         (with_function("procrastinate_retry_job(integer, timestamptz)"), "procrastinate", "is too old"),
         (with_function("procrastinate_fetch_job_v3()"), "procrastinate", "is too new"),
     ] {
