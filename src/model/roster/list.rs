@@ -110,9 +110,7 @@ impl Roster {
             return own;
         }
         let ended = self.ends_of_workers().rfind(|ended| ended.departure.application == worker.name);
-        if let Some(ended) =
-            ended.filter(|ended| !ended.is_back && worker.last_sign() <= Some(ended.departure.at))
-        {
+        if let Some(ended) = ended.filter(|ended| !ended.is_back && !ended.is_before(worker.last_sign())) {
             return WorkerStatus::new(WorkerEvidence::SessionEnded, ended.departure.at);
         }
         self.all_left_at

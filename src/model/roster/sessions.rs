@@ -19,6 +19,13 @@ pub(super) struct EndedSession {
     pub is_back: bool,
 }
 
+impl EndedSession {
+    /// A departure has the time at which its pass began, so the worker's last claim may be a moment later.
+    pub(super) fn is_before(&self, sign: Option<DateTime<Utc>>) -> bool {
+        sign.is_some_and(|at| (at - self.departure.at).as_seconds_f64() > PICK_UP_S)
+    }
+}
+
 /// The sessions that pgwake saw end, the oldest first. A sample has only those of the last minutes.
 pub(super) fn ended(before: &[EndedSession], sample: &Sample) -> Vec<EndedSession> {
     let clients = &sample.clients;

@@ -135,6 +135,16 @@ fn a_session_without_a_known_name_may_be_that_of_any_earlier_holder() {
 }
 
 #[test]
+fn a_claim_within_the_pass_that_missed_its_session_does_not_bring_a_worker_back() {
+    for (claimed, state) in [(31, WorkerState::Gone), (55, WorkerState::Active)] {
+        let holding = Roster::of(&with_leases(claimed, &[lease("w1", claimed)]));
+        let mut sample = with_leases(60, &[]);
+        sample.clients.departures = vec![departure("w1", 30)];
+        assert_eq!(holding.next(&sample).find("w1").unwrap().status.state(), state, "claimed at {claimed}");
+    }
+}
+
+#[test]
 fn a_step_back_in_time_forgets_what_came_later() {
     let early = with_heartbeats(10, &[("old", 9)]);
     let late = Roster::of(&early).next(&with_heartbeats(20, &[("new", 19)]));
