@@ -6,10 +6,13 @@ use chrono::{DateTime, Utc};
 
 use super::account::{Balance, DoneSources, JobCounts, Rollbacks, Vanished, set_rates};
 use super::claims;
+use super::clients::ClientMemory;
+use super::doubts::{await_reconnects, doubt_zone, leave_to_primary};
 use super::history::Sums;
+use super::last_figures::LastFigures;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::named_queues::{self, NamedQueues};
-use super::observation::{Counted, Followed};
+use super::observation::Observation;
 use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
@@ -23,33 +26,29 @@ use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use super::shrinking::{done_by_ids, most_done};
+use super::usage_growth::UsageGrowth;
+use super::wanted::{Lull, Wanted, may_wait_for_locks, stands_still};
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, Counts, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals,
-    WorkerRow,
+    Activity, Counters, Counts, Flow, JobState, Lease, LockedRows, Reading, Roster, Sample, Trouble,
+    Turnover, Vitals, WorkerRow,
 };
-use crate::queue::RowChanges;
 
 #[derive(Default)]
 pub(crate) struct Estimator {
+    last: LastFigures,
+    wanted: Option<Wanted>,
+    usage: UsageGrowth,
     workers: WorkerHistory,
     missing: MissingWorkers,
+    clients: ClientMemory,
     balance: Balance,
     rollbacks: Rollbacks,
-    /// For the next pass.
-    inserters: Vec<String>,
     pace: Progress,
     named_queues: NamedQueues,
-    /// These three are from the first round, for the second.
-    counters: FromCounters,
-    done: DoneSources,
-    turnover: Option<Turnover>,
     ends: Sums,
     vanished: Vanished,
     unknown_rows: UnknownRows,
-    /// Whether rows are missing from the counts, after a sample in which no job got done.
-    have_rows_begun_to_leave: bool,
-    was_none_done: bool,
     past: Remembered,
     releases: Releases,
     resumes: Resumes,
@@ -64,32 +63,63 @@ pub(crate) struct Estimator {
     has_shrunk: bool,
 }
 
+/// What the counts and the workers' reports say about the time since the sample before.
+struct Movement {
+    counters: FromCounters,
+    done: DoneSources,
+    turnover: Option<Turnover>,
+}
+
+/// What pgwake's own workers have reported since then.
+struct Reported {
+    done: Option<Reading<f64>>,
+    failed: Option<Reading<f64>>,
+    worked_after: Option<DateTime<Utc>>,
+}
+
 impl Estimator {
+    /// Makes the sample of a pass.
+    pub(crate) fn step(&mut self, mut read: Observation, limits: &Thresholds) -> Sample {
+        if read.is_rewound {
+            self.forget_counts();
+        }
+        let mut sample = self.last.begin_sample(&mut read);
+        let reported = self.add_workers(&mut sample, &mut read);
+        let mut movement = self.add_flow(&mut sample, &mut read, reported);
+        self.last = LastFigures::of(&sample);
+        self.settle_evidence(&mut sample, &read);
+        if read.is_rewound {
+            // This pass may have counted the jobs just before the change.
+            self.forget_counts();
+        }
+        let mut wanted = Wanted::default();
+        if let Some(clients) = &read.clients {
+            wanted.clients = self.clients.complete(&mut sample, clients, read.server.is_standby);
+        }
+        self.leave_out_unknown_rows(&mut sample, &read, &mut movement);
+        self.add_ends(&mut sample, &mut read, &mut movement);
+        self.add_progress(&mut sample, &mut read, movement, limits);
+        wanted.cancelled_in = Lull::of(&sample);
+        if wanted.cancelled_in.is_some() {
+            sample.activity.unserved = read.cancelled.found;
+            sample.activity.missed.extend(read.cancelled.missed.take());
+        }
+        add_doubts(&mut sample, &read);
+        sample.cost = read.cost;
+        self.wanted = Some(self.plan_next_pass(&sample, wanted));
+        sample
+    }
+
+    /// What the next pass should look up. `None` before the first sample.
+    pub(crate) fn wanted(&self) -> Option<&Wanted> {
+        self.wanted.as_ref()
+    }
+
     /// The table has gone back in time, so the next counts can't be compared with earlier ones.
     pub(crate) fn forget_counts(&mut self) {
         self.balance.clear();
         self.pace.forget_jobs();
         self.named_queues = NamedQueues::default();
-    }
-
-    /// The waiting jobs that the second round has to look up.
-    pub(crate) fn followed_ids(&self) -> Vec<String> {
-        self.pace.followed_ids()
-    }
-
-    /// Whether leases that are read between this sample and the next might give a running job its usual time.
-    pub(crate) fn wants_glimpses(&self, sample: &Sample) -> bool {
-        self.runs.wants_glimpses(sample)
-    }
-
-    /// Whether a type's deaths may raise a warning.
-    pub(crate) fn do_deaths_count(&self) -> bool {
-        self.past.do_deaths_count()
-    }
-
-    /// Whether the second round should look for rows in an unknown state now, before they're taken for finished jobs.
-    pub(crate) fn wants_other_states(&self) -> bool {
-        self.have_rows_begun_to_leave
     }
 
     pub(crate) fn add_release(&mut self, release: Release, ids: &[String]) {
@@ -104,28 +134,15 @@ impl Estimator {
         self.resumes.add_earlier(name, at);
     }
 
-    /// Call it before [`Estimator::count`]. `None` if they weren't read in this pass.
-    pub(crate) fn add_row_changes(&mut self, changes: Option<RowChanges>, at: DateTime<Utc>) {
-        self.rollbacks.add_report(changes, at);
-        self.vanished.since_vacuum = changes.and_then(|changes| changes.since_vacuum);
-    }
-
-    /// Call it before [`Estimator::count`], with the transactions that hold the lock on the ids' sequence.
-    pub(crate) fn add_inserters(&mut self, transactions: Vec<String>) {
-        self.inserters = transactions;
-    }
-
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
         self.runs.add_glimpse(leases, at);
     }
 
-    /// Makes a sample of the first round. A figure that wasn't read keeps its value of the `last` one.
-    pub(crate) fn count(&mut self, read: Counted<'_>, last: &Sample) -> Sample {
-        let mut sample = read.figures;
-        let now = sample.taken_at;
+    fn add_workers(&mut self, sample: &mut Sample, read: &mut Observation) -> Reported {
+        let (now, last, backends) = (sample.taken_at, &self.last, &read.server.backends);
         if let Some(rows) = sample.workers.current_mut() {
-            if read.has_all_backends {
-                self.missing.update(rows, read.backends);
+            if read.server.has_all_backends {
+                self.missing.update(rows, backends);
             }
             for row in rows {
                 row.idle_s = self.workers.idle_s(&row.name);
@@ -141,73 +158,102 @@ impl Estimator {
             Some(why) => self.workers.has_any().then(|| Reading::unknown(why.clone())),
             None => rate.map(|rate| Reading::estimate(rate, now)),
         };
-        let (reports, failed) = (by_reports(reported.done), by_reports(reported.failed));
+        let (done, failed) = (by_reports(reported.done), by_reports(reported.failed));
         let holders = match sample.has_earlier_leases() {
             true => last.holders.clone(),
-            false => {
-                sample.leases.map(|leases| group_by_holder(leases, read.holders, rows, read.backends, now))
-            }
+            false => sample
+                .leases
+                .map(|leases| group_by_holder(leases, read.jobs.holders.take(), rows, backends, now)),
         };
-        sample.vitals = with_reports(&sample, &reported.window, &last.vitals);
+        sample.vitals = with_reports(sample, &reported.window, &last.vitals);
         sample.holders = holders.or_last(&last.holders);
-        sample.leases = sample.leases.or_last(&last.leases);
-        sample.workers = sample.workers.or_last(&last.workers);
-        let ever_added = read.arrived.clone().ok().flatten();
-        let last_id = if read.arrivals_lag { None } else { ever_added };
-        self.counters = FromCounters {
+        sample.leases = take(&mut sample.leases).or_last(&last.leases);
+        sample.workers = take(&mut sample.workers).or_last(&last.workers);
+        Reported { done, failed, worked_after: reported.worked_after }
+    }
+
+    fn add_flow(&mut self, sample: &mut Sample, read: &mut Observation, reported: Reported) -> Movement {
+        let (now, arrivals_lag) = (sample.taken_at, sample.ways.arrivals_lag);
+        let inserts = take(&mut read.inserts);
+        self.rollbacks.add_report(inserts.row_changes, now);
+        self.vanished.since_vacuum = inserts.row_changes.and_then(|changes| changes.since_vacuum);
+        let ever_added = inserts.counter.clone().ok().flatten();
+        let last_id = if arrivals_lag { None } else { ever_added };
+        let given_up = given_up(&sample.counts).zip(given_up(&self.last.counts));
+        let counters = FromCounters {
             ever_added,
             last_id,
             reported_after: reported.worked_after,
-            newly_given_up: given_up(&sample).zip(given_up(last)).map_or(0, |(is, was)| (is - was).max(0)),
+            newly_given_up: given_up.map_or(0, |(is, was)| (is - was).max(0)),
             ..FromCounters::default()
         };
         if !sample.has_earlier_leases()
             && let Some(last_id) = last_id
         {
-            mark_overtaken(&mut sample, last_id);
+            mark_overtaken(sample, last_id);
         }
 
-        let arrived = match read.arrived {
+        let arrived = match inserts.counter {
             // A standby sees a sequence only in steps of 32, and counts no inserts.
-            Ok(_) if read.is_standby => Err(Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned())),
+            Ok(_) if read.server.is_standby => Err(Trouble::only_primary()),
             Ok(counter) => Ok(Some(self.rollbacks.correct(counter.unwrap_or(0), now))),
             Err(why) => Err(why),
         };
         let mut counts = JobCounts::new(now, arrived, &sample.counts);
-        counts.inserters = take(&mut self.inserters);
-        counts.lacks_state &= !read.counts_unmarked;
+        counts.inserters = inserts.open;
+        counts.lacks_state &= !read.table.counts_unmarked;
         let entry = if sample.counts.has_earlier(now) {
             let open = Counts { failed: Reading::default(), ..sample.counts.clone() };
-            if read.arrivals_lag && !open.has_earlier(now) {
+            if arrivals_lag && !open.has_earlier(now) {
                 self.balance.follow_inserts(counts);
             }
             self.balance.repeat()
         } else {
-            self.balance.add(counts, read.arrivals_lag)
+            self.balance.add(counts, arrivals_lag)
         };
-        self.done = DoneSources { pages: read.surveyed_done, ..entry.done };
-        // Until the second round, it's what has left the table.
-        let done = self.done.rate();
-        self.done.reports = reports;
-        let failed = failed.unwrap_or_else(|| {
+        let mut done = DoneSources { pages: read.jobs.done.take(), ..entry.done };
+        let failed = reported.failed.unwrap_or_else(|| {
             Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned()))
         });
-        sample.flow = Flow { arrived: entry.arrived, done, failed };
-        self.turnover = entry.turnover;
-        let is_any_done = sample.flow.done.current().is_some_and(|rate| *rate > 0.0);
-        self.have_rows_begun_to_leave = take(&mut self.was_none_done) && is_any_done;
-        self.was_none_done = !is_any_done;
-        sample
+        // Until the ends are known, it's what has left the table.
+        sample.flow = Flow { arrived: entry.arrived, done: done.rate(), failed };
+        done.reports = reported.done;
+        Movement { counters, done, turnover: entry.turnover }
     }
 
-    /// Completes a sample of [`Estimator::count`] with the second round.
-    pub(crate) fn follow(&mut self, sample: &mut Sample, mut read: Followed, limits: &Thresholds) {
-        sample.ways = take(&mut read.ways);
-        sample.library_workers = take(&mut read.library_workers);
-        self.leave_out_unknown_rows(sample, &read);
-        let mut turnover = self.turnover.take();
-        if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
-            *failed -= self.counters.newly_given_up;
+    fn settle_evidence(&mut self, sample: &mut Sample, read: &Observation) {
+        sample.evidence.queue_growth = self.usage.measure(&read.server.queue_usage, sample.taken_at);
+        // The first pass asks before it knows whether any job waits.
+        if !sample.evidence.locked_rows.is_current()
+            && sample.counts.ready.is_current()
+            && !may_wait_for_locks(&self.last)
+        {
+            sample.evidence.locked_rows = LockedRows::not_asked();
+        }
+        if read.server.is_standby {
+            leave_to_primary(sample);
+        }
+    }
+
+    /// Withdraws what was made of missing rows, if they may be in an unknown state.
+    fn leave_out_unknown_rows(&mut self, sample: &mut Sample, read: &Observation, moved: &mut Movement) {
+        self.unknown_rows.update(&read.periodic.activity.other_states);
+        if let Some(added) = &mut moved.counters.ever_added {
+            *added -= self.unknown_rows.count();
+        }
+        if self.unknown_rows.may_grow() {
+            moved.counters.may_unknown_rows_grow = true;
+            moved.turnover = None;
+            let why = Trouble::NotApplicable("some rows are in an unknown state".to_owned());
+            sample.flow.done = Reading::unknown(why.clone());
+            moved.done.drop_ids(why);
+            moved.done.pages = None;
+        }
+    }
+
+    fn add_ends(&mut self, sample: &mut Sample, read: &mut Observation, moved: &mut Movement) {
+        if let Some(failed) = moved.turnover.as_mut().and_then(|it| it.failed.as_mut()) {
+            *failed -= moved.counters.newly_given_up;
         }
         if let Some(past) = read.past.take() {
             self.past.add_past(past);
@@ -220,26 +266,41 @@ impl Estimator {
                 self.releases.take_out(ends);
                 self.past.add_ends(ends, sample.counts.failed.exact_value().copied());
             }
-            self.ends.add(ends, sample, self.counters.last_id, read.may_date_successes);
+            self.ends.add(ends, sample, moved.counters.last_id, read.table.may_date_successes);
         }
-        sample.activity = Activity { attempts: self.ends.attempts.clone(), ..take(&mut read.activity) };
+        sample.activity = Activity {
+            attempts: self.ends.attempts.clone(),
+            are_leases_cut: read.most_leases.is_some_and(|most| are_leases_cut(sample, most)),
+            became_due: read.periodic.inflow.map(|inflow| inflow.all),
+            ..take(&mut read.periodic.activity)
+        };
         sample.activity.resumed = self.resumes.update(sample);
         if !sample.groups.is_unread() && !self.ends.done.is_unread() {
             sample.groups.by_type.insert(JobState::Done, self.ends.done.clone());
         }
-        if read.may_keep_rows {
+        if read.table.may_keep_rows {
             self.settle_doubt(sample);
         }
+    }
+
+    fn add_progress(
+        &mut self,
+        sample: &mut Sample,
+        read: &mut Observation,
+        moved: Movement,
+        limits: &Thresholds,
+    ) {
+        let Movement { mut counters, done, turnover } = moved;
         let gone = turnover.map(|turnover| turnover.gone as f64);
-        self.counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
-        self.counters.done_by_ids = done_by_ids(&self.vanished);
+        counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
+        counters.done_by_ids = done_by_ids(&self.vanished);
         self.retries.follow(sample);
         if let Some(first_jobs) = &mut read.first_jobs {
-            self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
-            self.counters.do_retried_jobs_wait |= self.returns.redate(first_jobs, sample);
+            counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
+            counters.do_retried_jobs_wait |= self.returns.redate(first_jobs, sample);
             self.runs.add_waiting(&first_jobs.jobs, sample.taken_at);
         }
-        let pace = self.pace.update(sample, &read, self.counters, &self.ends, limits);
+        let pace = self.pace.update(sample, read, counters, &self.ends, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
@@ -260,47 +321,50 @@ impl Estimator {
         self.past.note_release(self.runs.last_release());
         self.past.note_turnover(sample, turnover);
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
-        set_rates(sample, take(&mut self.done), self.ends.recorded_rate.as_ref(), &self.vanished);
+        set_rates(sample, done, self.ends.recorded_rate.as_ref(), &self.vanished);
         let first_id = waiting.and_then(<[_]>::first).map(|job| job.id.as_str());
         sample.activity.failed_first = self.ends.failed_first(sample, first_id);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished, take(&mut self.runs.ended));
         let context = named_queues::Context {
             ends: &self.ends,
-            inflow: read.inflow.as_ref(),
+            inflow: read.periodic.inflow.current(),
             limits,
-            most_done: most_done(sample, &self.ends, self.counters.done_by_ids),
+            most_done: most_done(sample, &self.ends, counters.done_by_ids),
             put_back_at: self.retries.put_back_at(),
             are_jobs_dropped: self.pace.are_jobs_dropped(sample.taken_at),
         };
         sample.activity.named_queues = self.named_queues.update(sample, context);
         self.returns.follow(sample, pace.last_work());
-        self.pace.follow_named_queues(sample, self.counters);
-        if let Some(reads) = read.claims.take() {
+        self.pace.follow_named_queues(sample, counters);
+        // Workers that report have their own figures.
+        if let Some(reads) = read.claims.take()
+            && sample.live_reports().next().is_none()
+        {
             claims::add_success(sample, &pace, reads);
         }
         if sample.ways.holds_by_lock {
             sample.row_locks = self.row_locks.update(sample).map(Box::new);
         }
-        doubt_counts(sample, &read.doubtful_states);
-        count_blocked(sample);
-        if let Some(why) = &read.elsewhere {
-            forget_jobs(sample, why);
-        }
     }
 
-    /// Withdraws what the first round has made of missing rows, if they may be in an unknown state.
-    fn leave_out_unknown_rows(&mut self, sample: &mut Sample, read: &Followed) {
-        self.unknown_rows.update(&read.activity.other_states);
-        if let Some(added) = &mut self.counters.ever_added {
-            *added -= self.unknown_rows.count();
-        }
-        if self.unknown_rows.may_grow() {
-            self.counters.may_unknown_rows_grow = true;
-            self.turnover = None;
-            let why = Trouble::NotApplicable("some rows are in an unknown state".to_owned());
-            sample.flow.done = Reading::unknown(why.clone());
-            self.done.drop_ids(why);
-            self.done.pages = None;
+    fn plan_next_pass(&self, sample: &Sample, wanted: Wanted) -> Wanted {
+        let last = &self.last;
+        let may_have_dead_holder =
+            self.wanted.as_ref().is_some_and(|it| it.all_leases) || !sample.has_all_leases();
+        Wanted {
+            followed_ids: self.pace.followed_ids(),
+            glimpses: self.runs.wants_glimpses(sample),
+            deaths: self.past.do_deaths_count(),
+            row_locks: may_wait_for_locks(last)
+                || sample.ways.holds_by_lock && last.counts.ready.value() > Some(&0),
+            locked_rows: sample.evidence.locked_rows.value().cloned(),
+            idle_lock_holders: stands_still(sample),
+            backends: last.workers.value().is_some_and(|all| !all.is_empty())
+                || last.holders.value().is_some_and(|all| !all.is_empty()),
+            all_leases: may_have_dead_holder && Roster::of(sample).has_dead_holder(sample),
+            other_states: sample.flow.done.current().is_none_or(|rate| *rate <= 0.0),
+            arrival_rate: sample.flow.arrived.current().copied(),
+            ..wanted
         }
     }
 
@@ -315,8 +379,28 @@ impl Estimator {
     }
 }
 
-fn given_up(sample: &Sample) -> Option<i64> {
-    Some(*sample.counts.given_up.as_ref()?.exact_value()? as i64)
+fn add_doubts(sample: &mut Sample, read: &Observation) {
+    doubt_counts(sample, &read.table.doubtful_states);
+    count_blocked(sample);
+    if let Some(why) = read.why_elsewhere().or_else(|| sample.ways.name_doubt.clone().map(Trouble::Skipped))
+    {
+        forget_jobs(sample, &why);
+    }
+    if sample.ways.zone_doubt.is_some() {
+        doubt_zone(sample);
+    }
+    if let Some(before) = read.before_outage {
+        await_reconnects(sample, before);
+    }
+}
+
+fn are_leases_cut(sample: &Sample, most: u64) -> bool {
+    let listed = sample.leases.current().map_or(0, Vec::len) as u64;
+    sample.counts.running.exact_value().map_or(listed >= most, |jobs| *jobs > most)
+}
+
+fn given_up(counts: &Counts) -> Option<i64> {
+    Some(*counts.given_up.as_ref()?.exact_value()? as i64)
 }
 
 /// Adds the figures that pgwake's own workers report.

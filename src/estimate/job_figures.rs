@@ -11,7 +11,7 @@ use crate::queue::SUBCOUNTS;
 
 /// Only `pauses` and `groups` have values of earlier passes in place of those that couldn't be read.
 #[derive(Default)]
-pub(in crate::sampler) struct JobFigures {
+pub(crate) struct JobFigures {
     pub counts: Counts,
     pub groups: JobGroups,
     pub oldest: Reading<Option<f64>>,
@@ -32,12 +32,17 @@ pub(in crate::sampler) struct JobFigures {
 }
 
 impl JobFigures {
-    pub(super) fn has_pauses(&self) -> bool {
+    pub(crate) fn has_pauses(&self) -> bool {
         self.pauses.value().is_some_and(|all| !all.is_empty())
     }
 
+    /// How long the oldest job has waited: 0 if none does, and `None` if that's unknown.
+    pub(crate) fn oldest_s(&self) -> Option<f64> {
+        self.oldest.current().map(|oldest| oldest.unwrap_or(0.0))
+    }
+
     /// Row security hides rows from this role, so every figure is a lower bound.
-    pub(in crate::sampler) fn doubt(&mut self, now: DateTime<Utc>) {
+    pub(crate) fn doubt(&mut self, now: DateTime<Utc>) {
         let to_bound = |count: &mut Reading<u64>, counted: Option<&u64>| {
             let jobs = if count.quality() == Quality::Estimate { counted } else { count.current() };
             if count.is_current() {
@@ -61,7 +66,7 @@ impl JobFigures {
     }
 
     /// The counts, with the values of the last pass for those that weren't read.
-    pub(in crate::sampler) fn counts_or_last(&self, last: &Counts) -> Counts {
+    pub(super) fn counts_or_last(&self, last: &Counts) -> Counts {
         let mut counts = self.counts.clone();
         for state in JobState::ALL {
             if let Some((count, last)) = counts.of_mut(state).zip(last.of(state)) {

@@ -16,7 +16,7 @@
 use chrono::{DateTime, Utc};
 
 use super::history::Sums;
-use super::observation::{FirstJobs, Followed};
+use super::observation::{FirstJobs, Observation};
 use crate::model::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S,
     WAITS_S,
@@ -253,7 +253,7 @@ impl LineWatch {
         pace: &Pace,
         last_id: Option<i64>,
         ends: &Sums,
-        read: &Followed,
+        read: &Observation,
     ) {
         let newest_run =
             sample.leases.current().into_iter().flatten().filter_map(|lease| lease.id.parse::<i64>().ok());
@@ -262,7 +262,7 @@ impl LineWatch {
         // The ids of jobs that were given up are no gap, so they have to be counted.
         let mut given_up = sample.counts.given_up.as_ref().and_then(|jobs| jobs.current().copied());
         if given_up.is_none()
-            && read.last_give_up_s.is_none_or(|ago_s| Some(ago_s) > self.first_wait_s(sample.taken_at))
+            && read.last_give_up_s().is_none_or(|ago_s| Some(ago_s) > self.first_wait_s(sample.taken_at))
         {
             given_up = Some(0);
         }
@@ -278,7 +278,7 @@ impl LineWatch {
             let due = known.job.due;
             // A job that was scheduled has an old id, although nothing may have run since it became due.
             let may_have_worked = pace.last_progress > Some(due) || pace.known_since.is_some();
-            let is_before_gap = !read.shares_ids
+            let is_before_gap = !read.table.shares_ids
                 && known
                     .job
                     .id
@@ -399,7 +399,7 @@ mod tests {
         }
         let pace = Pace { known_since: Some(now), ..Pace::default() };
         let mut line = LineWatch::default();
-        line.mark_overtaken(&sample, &pace, Some(5_000), &Sums::default(), &Followed::default());
+        line.mark_overtaken(&sample, &pace, Some(5_000), &Sums::default(), &Observation::default());
         let jobs =
             vec![FirstJob { id: "7".to_owned(), due: now, attempts: Some(0), ..FirstJob::default() }];
         line.update(
@@ -409,7 +409,7 @@ mod tests {
             Served::Table,
         );
         for (last_id, is_overtaken) in [(5_000, false), (5_100, true)] {
-            line.mark_overtaken(&sample, &pace, Some(last_id), &Sums::default(), &Followed::default());
+            line.mark_overtaken(&sample, &pace, Some(last_id), &Sums::default(), &Observation::default());
             assert_eq!(line.is_first_overtaken(), is_overtaken, "{last_id}");
         }
     }

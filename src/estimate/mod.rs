@@ -11,8 +11,11 @@
 //! | What has ended, and how much of it failed? | `history` |
 //! | What does the table remember of each type, and which jobs recur? | `past` |
 //! | How long do jobs run, and who holds them? | `runs`, `leases`, `session_watch` |
+//! | Which clients have come, gone or reconnected? | `clients` |
+//! | What should the next pass look up? | `wanted` |
 //!
-//! `estimator` has the order of the steps. Each algorithm opens with an example, which is its test `the_example`.
+//! An `Observation` goes in at `Estimator::step`, which has the order of the steps, and a whole sample comes out.
+//! Each algorithm opens with an example, which is its test `the_example`.
 //! What needs no memory of other passes is in `diagnosis::state`.
 //!
 //! It never calls `diagnosis`. `model/constants.rs` has the times and counts that both share. `tests` runs both on a model of a queue, in
@@ -23,10 +26,14 @@
 mod account;
 mod change;
 mod claims;
+mod clients;
+mod doubts;
 mod dropped;
 mod estimator;
 mod history;
 mod holder_starts;
+mod job_figures;
+mod last_figures;
 mod leases;
 mod line;
 mod named_queues;
@@ -51,11 +58,18 @@ mod slowdown;
 #[cfg(test)]
 mod tests;
 pub(crate) mod times;
+mod usage_growth;
+mod wanted;
 
 pub(crate) use claims::Calls;
+pub(crate) use clients::{
+    Backend, Client, ClientsRead, ClientsWanted, LossCounts, MAX_SESSIONS, ServerSessions, Sign,
+};
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};
-pub(crate) use observation::{Counted, FirstJobs, Followed};
+pub(crate) use job_figures::JobFigures;
+pub(crate) use observation::{CancelledJobs, FirstJobs, Inserts, Observation, ServerFigures, TableTraits};
 pub(crate) use past::PastRead;
 pub(crate) use releases::Release;
 pub(crate) use runs::MOST_GLIMPSED;
+pub(crate) use wanted::{Lull, Wanted};

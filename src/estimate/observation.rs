@@ -1,62 +1,109 @@
-//! What SQL returned for one queue. A pass reads in two rounds, because the counts decide what else is worth asking.
+//! What SQL returned for one queue in one pass. A read that has failed has no value here, and nothing is concluded yet.
 
 use std::collections::HashMap;
+use std::sync::Arc;
+
+use chrono::{DateTime, Utc};
 
 use super::claims::Calls;
+use super::clients::ClientsRead;
+use super::job_figures::JobFigures;
 use super::past::PastRead;
-use crate::model::{Activity, Holder, JobState, LibraryWorker, Limited, Reading, Sample, Trouble, Ways};
-use crate::queue::{Connected, Ends, FirstJob, FoundJob, Inflow, StoredSchedule};
+use crate::model::{
+    Cost, Evidence, JobState, Limited, MissedRead, NotifyLock, Reading, Session, Trouble, Unserved, Ways,
+    WorkerRow,
+};
+use crate::queue::{Connected, Ends, FirstJob, FoundJob, PeriodicAnswers, RowChanges, StoredSchedule};
 
-/// The first round.
-pub(crate) struct Counted<'a> {
-    /// Only the figures that were read. It has no rates, and no holders.
-    pub figures: Sample,
-    /// The running jobs by holder. `None` if only their list is known.
-    pub holders: Option<Vec<Holder>>,
-    /// The last value of the ids' sequence, or with `arrivals_lag` the server's count of inserts.
-    pub arrived: Result<Option<i64>, Trouble>,
-    pub arrivals_lag: bool,
-    /// Whether the jobs of states that the table lacks are counted among the ready ones.
-    pub counts_unmarked: bool,
-    /// Finished jobs per second, by the table's pages.
-    pub surveyed_done: Option<Reading<f64>>,
-    /// The application and pid of other sessions.
-    pub backends: &'a [(String, i32)],
-    pub has_all_backends: bool,
-    pub is_standby: bool,
-}
-
-/// The second round.
 #[derive(Default)]
-pub(crate) struct Followed {
+pub(crate) struct Observation {
+    pub queue: String,
+    pub pass: u64,
+    /// By the server's clock.
+    pub taken_at: DateTime<Utc>,
+    /// Of the whole pass, which may have several batches of queues.
+    pub cost: Cost,
+    /// The server's time for this queue's batch. Its figures may be that much newer than `taken_at`.
+    pub batch_ms: f64,
     pub ways: Ways,
-    /// It's read less often, so this may be the same as last time.
-    pub activity: Activity,
-    pub library_workers: Reading<Vec<LibraryWorker>>,
+    pub table: TableTraits,
+    /// Whether the table has gone back in time, or an action has just changed many of its jobs.
+    pub is_rewound: bool,
+    /// The time of the last sample before an outage, while workers may still be reconnecting.
+    pub before_outage: Option<DateTime<Utc>>,
+
+    pub jobs: JobFigures,
+    /// The setting `leases`. `None` if nobody judges the list.
+    pub most_leases: Option<u64>,
+    pub inserts: Inserts,
+    pub workers: Reading<Vec<WorkerRow>>,
+    pub server: ServerFigures,
+    /// All but the growth of the notification queue.
+    pub evidence: Evidence,
+    pub clients: Option<ClientsRead>,
+
+    /// The counts decide which of the rest is read. Most of `periodic` is the same as in the pass before.
+    pub periodic: PeriodicAnswers,
     /// If the sessions were read in this pass.
     pub connected: Option<Connected>,
     pub first_jobs: Option<FirstJobs>,
-    /// The read behind `activity.became_due`, if that's current.
-    pub inflow: Option<Inflow>,
-    /// The claims that the last reads of `pg_stat_statements` have added. `None` if claim success needs no estimate.
+    /// The claims that the last reads of `pg_stat_statements` have added. `None` on a standby.
     pub claims: Option<Result<Vec<Calls>, Trouble>>,
     /// If they were asked for in this pass. `Ok(None)`: the table says nothing about them.
     pub ends: Option<Result<Option<Ends>, Trouble>>,
-    /// Whether that read may show when jobs succeeded. Only its answer says whether it does.
-    pub may_date_successes: bool,
     /// These two only if they were read in this pass.
     pub past: Option<Result<PastRead, Trouble>>,
     pub schedules: Option<Result<Limited<StoredSchedule>, Trouble>>,
-    /// Seconds since a person last gave up a job. It's read only while jobs wait, and where no count shows that.
-    pub last_give_up_s: Option<f64>,
+    pub cancelled: CancelledJobs,
+}
+
+/// What the estimates must know about a table, beside its `Ways`.
+#[derive(Default)]
+pub(crate) struct TableTraits {
+    /// Whether the jobs of states that the table lacks are counted among the ready ones.
+    pub counts_unmarked: bool,
+    /// Whether the ends may show when jobs succeeded. Only their answer says whether they do.
+    pub may_date_successes: bool,
     /// Whether other queues take their ids from the same sequence.
     pub shares_ids: bool,
     /// The states that rows with an unknown word may belong to.
     pub doubtful_states: Vec<JobState>,
-    /// Why the jobs may be in other tables.
-    pub elsewhere: Option<Trouble>,
     /// Whether the table is in doubt until a row is known to have been deleted.
     pub may_keep_rows: bool,
+}
+
+pub(crate) struct Inserts {
+    /// The last value of the ids' sequence, or with `Ways::arrivals_lag` the server's count of inserts.
+    pub counter: Result<Option<i64>, Trouble>,
+    /// `None` if they weren't read in this pass.
+    pub row_changes: Option<RowChanges>,
+    /// The transactions that hold the lock on the ids' sequence.
+    pub open: Vec<String>,
+}
+
+impl Default for Inserts {
+    fn default() -> Self {
+        Self { counter: Err(Trouble::NotYet), row_changes: None, open: Vec::new() }
+    }
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct ServerFigures {
+    pub is_standby: bool,
+    pub queue_usage: Reading<f64>,
+    pub sessions: Reading<Vec<Session>>,
+    pub notify_lock: Reading<NotifyLock>,
+    pub connections: Reading<(i64, i64)>,
+    /// The application and pid of other sessions.
+    pub backends: Arc<[(String, i32)]>,
+    pub has_all_backends: bool,
+}
+
+/// The last answer about jobs that waited in vain, if the sample before has asked for it.
+#[derive(Default)]
+pub(crate) struct CancelledJobs {
+    pub found: Option<Unserved>,
+    pub missed: Option<MissedRead>,
 }
 
 pub(crate) struct FirstJobs {
@@ -70,11 +117,26 @@ pub(crate) struct FirstJobs {
     pub found: Option<HashMap<String, FoundJob>>,
 }
 
-impl Followed {
+impl Observation {
+    /// Seconds since a person last gave up a job. Without an answer, such jobs count as work.
+    pub(super) fn last_give_up_s(&self) -> Option<f64> {
+        self.periodic.last_give_up_s.current().copied()
+    }
+
     /// Whether a person has given up jobs in the time since the sample before.
     pub(super) fn has_give_up_within(&self, gap_s: f64) -> bool {
         /// A give-up may be committed this long after the time that it records.
         const COMMIT_S: f64 = 5.0;
-        self.last_give_up_s.is_some_and(|ago_s| ago_s <= gap_s + COMMIT_S)
+        self.last_give_up_s().is_some_and(|ago_s| ago_s <= gap_s + COMMIT_S)
+    }
+
+    /// Why the jobs may be in other tables.
+    pub(super) fn why_elsewhere(&self) -> Option<Trouble> {
+        let elsewhere = &self.periodic.elsewhere;
+        match elsewhere.current() {
+            Some(why) => Some(Trouble::Skipped(why.clone())),
+            None if elsewhere.is_unread() => None,
+            None => elsewhere.trouble().cloned(),
+        }
     }
 }

@@ -100,38 +100,25 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::estimate::estimator::Estimator;
-    use crate::estimate::observation::{Counted, Followed};
+    use crate::estimate::observation::Observation;
     use crate::model::OtherState;
 
     /// The rates of done jobs while two rows a second arrive, and none is ever seen to wait.
     fn done_rates(unknown_rows: fn(u64) -> u64) -> Vec<Option<f64>> {
         let mut estimator = Estimator::default();
-        let mut sample = Sample::default();
         let mut rates = Vec::new();
         for second in 0..20 {
             let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
-            let mut figures = Sample::empty("jobs", at);
-            let counts = &mut figures.counts;
+            let mut read = Observation { taken_at: at, ..Observation::default() };
+            let counts = &mut read.jobs.counts;
             for count in [&mut counts.ready, &mut counts.scheduled, &mut counts.running, &mut counts.failed]
             {
                 *count = Reading::exact(0, at);
             }
-            let counted = Counted {
-                figures,
-                holders: None,
-                arrived: Ok(Some(100 + 2 * second)),
-                arrivals_lag: false,
-                counts_unmarked: false,
-                surveyed_done: None,
-                backends: &[],
-                has_all_backends: true,
-                is_standby: false,
-            };
-            sample = estimator.count(counted, &sample);
-            let mut read = Followed::default();
+            read.inserts.counter = Ok(Some(100 + 2 * second));
             let words = vec![OtherState { jobs: unknown_rows(second as u64), ..OtherState::default() }];
-            read.activity.other_states = Reading::exact(OtherStates { words, more: false }, at);
-            estimator.follow(&mut sample, read, &Thresholds::default());
+            read.periodic.activity.other_states = Reading::exact(OtherStates { words, more: false }, at);
+            let sample = estimator.step(read, &Thresholds::default());
             rates.push(sample.flow.done.current().copied());
         }
         rates

@@ -16,7 +16,7 @@ use super::change::{Change, Moment, RunMemory};
 use super::dropped::{Dropped, Leaving};
 use super::history::Sums;
 use super::line::LineWatch;
-use super::observation::Followed;
+use super::observation::Observation;
 use super::pauses::Pauses;
 use super::proof::{self, Evidence, LastWork};
 use super::shrinking::{Front, Shrinking, most_done};
@@ -97,7 +97,7 @@ impl Progress {
     pub(super) fn update(
         &mut self,
         sample: &mut Sample,
-        read: &Followed,
+        read: &Observation,
         counters: FromCounters,
         ends: &Sums,
         limits: &Thresholds,
@@ -191,7 +191,7 @@ impl Progress {
         &mut self,
         before: Option<&Moment>,
         sample: &Sample,
-        read: &Followed,
+        read: &Observation,
         counters: FromCounters,
     ) -> Change {
         let gap_s = before.map_or(0.0, |before| seconds_between(before.at, sample.taken_at));
@@ -226,7 +226,7 @@ impl Progress {
         change
     }
 
-    fn is_followed_job_deleted(&self, read: &Followed) -> bool {
+    fn is_followed_job_deleted(&self, read: &Observation) -> bool {
         let Some(found) = read.first_jobs.as_ref().and_then(|first| first.found.as_ref()) else {
             return false;
         };
@@ -448,7 +448,7 @@ mod tests {
             let mut sample = Sample::empty("jobs", at);
             sample.vitals.oldest_ready = Reading::exact(None, at);
             sample.leases = Reading::exact(leases, at);
-            let (read, ends) = (Followed::default(), Sums::default());
+            let (read, ends) = (Observation::default(), Sums::default());
             progress.update(&mut sample, &read, FromCounters::default(), &ends, &Thresholds::default());
             pace = sample.activity.pace.unwrap();
         }

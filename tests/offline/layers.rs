@@ -429,6 +429,47 @@ fn pure_modules_do_no_input_or_output() {
     }
 }
 
+/// Where the sampler makes or changes a sample.
+fn samples_written(all: &Sources) -> Vec<&String> {
+    const WAYS: [&str; 7] = [
+        "mut Sample",
+        "mut [Sample",
+        "mut Vec<Sample",
+        " Sample {",
+        "(Sample {",
+        "Sample::",
+        "mut sample in",
+    ];
+    let is_assignment = |line: &str| {
+        let target = line.trim_start().split_once("= ").map_or("", |(target, _)| target);
+        target.starts_with("sample.") && !target.contains('(') && !target.ends_with(['=', '!', '<', '>'])
+    };
+    let writes = |code: &str| {
+        let code = code.replace("-> Sample {", "").replace("PageSample", "").replace("LastSample", "");
+        WAYS.iter().any(|way| code.replace("mut Sampler", "").contains(way))
+            || code.lines().any(is_assignment)
+    };
+    Vec::from_iter(
+        all.iter().filter(|(module, code)| is_within(module, "sampler") && writes(code)).map(|it| it.0),
+    )
+}
+
+#[test]
+fn only_the_estimator_makes_a_sample() {
+    let mut all = sources();
+    assert_eq!(samples_written(&all), [""; 0]);
+    let cases = [
+        "fn patch(it: &mut Sample)",
+        "let it = Sample { ..last };",
+        "sample.cost = cost;",
+        "Sample::empty(name, now)",
+    ];
+    for (at, code) in cases.into_iter().enumerate() {
+        all.insert(format!("sampler::wrong_{at}"), code.to_owned());
+    }
+    assert_eq!(samples_written(&all).len(), cases.len());
+}
+
 /// Where the findings ask which kind of queue it is, or read one of several sources of the same fact.
 fn sources_named(all: &Sources) -> Vec<String> {
     const EVIDENCE: [&str; 14] = [

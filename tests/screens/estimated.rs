@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use chrono::TimeDelta;
 use pgwake::config::Thresholds;
-use pgwake::estimate::{Counted, Estimator, Followed};
+use pgwake::estimate::{Estimator, JobFigures, Observation};
 use pgwake::model::{Reading, Sample, WorkerRow};
 use pgwake::tui::state::App;
 
@@ -15,7 +15,6 @@ use super::readings::still;
 #[derive(Default)]
 struct Watched {
     estimator: Estimator,
-    last: Option<Sample>,
     worker: WorkerRow,
 }
 
@@ -46,30 +45,37 @@ pub fn add_estimates(app: &App, sample: &mut Sample) {
 impl Watched {
     fn estimate(&mut self, read: &Sample) -> Sample {
         let now = read.taken_at;
-        if self.last.is_none() {
+        if self.estimator.wanted().is_none() {
             self.worker.started_at = now - TimeDelta::seconds(1);
         }
         self.worker.seen_at = now;
         self.worker.counters.jobs_done += read.flow.done.current().map_or(0, |rate| rate.ceil() as i64);
-        let mut figures = read.clone();
+        let mut workers = read.workers.clone();
         if self.worker.counters.jobs_done > 0 && read.workers.current() != Some(&Vec::new()) {
-            figures.workers = Reading::exact(vec![self.worker.clone()], now);
+            workers = Reading::exact(vec![self.worker.clone()], now);
         }
-        let counted = Counted {
-            counts_unmarked: false,
-            figures,
-            holders: None,
-            arrived: Ok(None),
-            arrivals_lag: false,
-            surveyed_done: None,
-            backends: &[],
-            has_all_backends: false,
-            is_standby: false,
+        let Sample { counts, groups, pauses, vitals, leases, survey, evidence, ways, cost, .. } =
+            read.clone();
+        let jobs = JobFigures {
+            counts,
+            groups,
+            pauses,
+            oldest: vitals.oldest_ready,
+            leases,
+            survey,
+            ..Default::default()
         };
-        let mut sample = self.estimator.count(counted, self.last.as_ref().unwrap_or(read));
-        let followed = Followed { ways: read.ways.clone(), ..Followed::default() };
-        self.estimator.follow(&mut sample, followed, &Thresholds::default());
-        self.last = Some(sample.clone());
-        sample
+        let mut observation = Observation {
+            taken_at: now,
+            cost,
+            batch_ms: cost.pass_ms,
+            ways,
+            jobs,
+            workers,
+            evidence,
+            ..Default::default()
+        };
+        observation.inserts.counter = Ok(None);
+        self.estimator.step(observation, &Thresholds::default())
     }
 }

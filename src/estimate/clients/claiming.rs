@@ -24,7 +24,7 @@ const POLLS: u32 = 3;
 
 /// How the sessions of a queue's workers are recognized. Queues with the same text share a sign.
 #[derive(Clone, Debug)]
-pub(super) struct Sign<'a> {
+pub(crate) struct Sign<'a> {
     pub text: String,
     /// Whether it's the profile's pattern for any statement of a worker. Otherwise it's a name.
     pub is_pattern: bool,
@@ -36,7 +36,7 @@ pub(super) struct Sign<'a> {
 }
 
 impl<'a> Sign<'a> {
-    pub(super) fn of(queue: &'a Queue) -> Self {
+    pub(crate) fn of(queue: &'a Queue) -> Self {
         let (profile, pattern, claims) = (queue.profile(), queue.worker_pattern(), queue.claim_patterns());
         let has_own_schema = !profile.is_of_application() && profile.schema != "public";
         let name = if has_own_schema { &profile.schema } else { &profile.table };
@@ -50,13 +50,13 @@ impl<'a> Sign<'a> {
         }
     }
 
-    pub(super) fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.is_guess |= other.is_guess;
         self.lease_columns.extend(other.lease_columns);
         self.claims.extend(other.claims);
     }
 
-    pub(super) fn is_claim(&self, statement: &StatementWords) -> bool {
+    pub(crate) fn is_claim(&self, statement: &StatementWords) -> bool {
         self.claims.iter().any(|claims| claims.form_of(statement).is_some())
     }
 }

@@ -6,19 +6,16 @@
 //! A listener's channel is one of the queue's, or is named after its library. A client is an address, a role and an
 //! application name. Sessions that it loses together count once, unless each of them listened.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
-use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::claiming::{Claiming, Sign};
 use crate::model::{ConnectedClient, Departure, Reconnected};
-use crate::postgres::{Error, Fields, Param, Session, column, fill, raw_text};
 use crate::queue::Queue;
-use crate::text::{StatementWords, channel_after, without_line_comments};
+use crate::text::{channel_after, without_line_comments};
 
-const MAX_SESSIONS: usize = 2000;
+pub(crate) const MAX_SESSIONS: usize = 2000;
 /// No screen has more rows.
 const MAX_CLIENTS: usize = 100;
 /// How long a session that has ended waits for its successor.
@@ -33,12 +30,12 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::seconds(15);
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Client {
-    address: String,
-    user: String,
-    application: String,
+pub(crate) struct Client {
+    pub address: String,
+    pub user: String,
+    pub application: String,
     /// Whether it's connected to the queues' database.
-    is_here: bool,
+    pub is_here: bool,
 }
 
 impl Client {
@@ -50,20 +47,20 @@ impl Client {
 
 /// A row of `pg_stat_activity`.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Backend {
+pub(crate) struct Backend {
     pub pid: i32,
-    started: DateTime<Utc>,
-    client: Client,
+    pub started: DateTime<Utc>,
+    pub client: Client,
     /// The last statement, if it mentions LISTEN or DISCARD ALL.
-    statement: String,
-    server_started: DateTime<Utc>,
+    pub statement: String,
+    pub server_started: DateTime<Utc>,
     /// The signs of claims that the last statement has.
-    signs: Vec<String>,
+    pub signs: Vec<String>,
     /// Those that no mere change of a row has, such as an operator's UPDATE.
-    sure_signs: Vec<String>,
+    pub sure_signs: Vec<String>,
     /// Those that it may hide, such as a COMMIT.
-    possible_signs: Vec<String>,
-    statement_began: Option<DateTime<Utc>>,
+    pub possible_signs: Vec<String>,
+    pub statement_began: Option<DateTime<Utc>>,
 }
 
 impl Backend {
@@ -107,7 +104,7 @@ impl Listener {
 }
 
 /// A client has lost one session or several at once, and has no successor yet.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Ended {
     /// The one that listened, if any did.
     session: Listener,
@@ -150,7 +147,7 @@ pub(super) struct Replacement {
     pub doubt: Option<Gap>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Listeners {
     live: HashMap<i32, Listener>,
     ended: Vec<Ended>,
@@ -159,55 +156,13 @@ pub(super) struct Listeners {
 }
 
 impl Listeners {
-    /// Reads what [`Listeners::update`] needs, and also the sessions in `others`.
-    pub(super) async fn read(
-        &self,
-        session: &Session,
-        others: &[i32],
-        signs: &[Sign<'_>],
-    ) -> Result<Vec<Backend>, Error> {
-        let pids: Vec<i32> = self.live.keys().chain(others).copied().collect();
-        let since = self.read_at.map(|at| at - OVERLAP);
-        let texts: Vec<&str> = signs.iter().map(|sign| sign.text.as_str()).collect();
-        let are_patterns: Vec<bool> = signs.iter().map(|sign| sign.is_pattern).collect();
-        let relations: Vec<&str> = signs.iter().map(|sign| sign.relation.as_str()).collect();
-        let are_guesses: Vec<bool> = signs.iter().map(|sign| sign.is_guess).collect();
-        let claims = signs.iter().flat_map(|sign| &sign.claims);
-        let likes = Vec::from_iter(BTreeSet::from_iter(claims.flat_map(|claims| &claims.rough_likes)));
-        let lease_columns = Vec::from_iter(signs.iter().flat_map(|sign| &sign.lease_columns));
-        let limit = MAX_SESSIONS as i64;
-        let params: [Param<'_>; 9] = [
-            (&pids, Type::INT4_ARRAY),
-            (&since, Type::TIMESTAMPTZ),
-            (&texts, Type::TEXT_ARRAY),
-            (&are_patterns, Type::BOOL_ARRAY),
-            (&limit, Type::INT8),
-            (&relations, Type::TEXT_ARRAY),
-            (&are_guesses, Type::BOOL_ARRAY),
-            (&likes, Type::TEXT_ARRAY),
-            (&lease_columns, Type::TEXT_ARRAY),
-        ];
-        let sql =
-            fill!("listeners.sql", user = raw_text("usename::text", 512), head = raw_text("query", 2048));
-        let rows = session.query(&sql, &params).await?;
-        if rows.len() == MAX_SESSIONS {
-            return Err(Error::NotApplicable("too many sessions to follow".to_owned()));
-        }
-        let mut backends = Vec::new();
-        for row in &rows {
-            let mut backend = parse_backend(row)?;
-            if let Some(statement) = column::<Option<Vec<u8>>>(row, "like_a_claim")? {
-                let words = StatementWords::of(&String::from_utf8_lossy(&statement));
-                for sign in signs {
-                    if sign.is_claim(&words) {
-                        backend.signs.push(sign.text.clone());
-                        backend.sure_signs.push(sign.text.clone());
-                    }
-                }
-            }
-            backends.push(backend);
-        }
-        Ok(backends)
+    pub(super) fn pids(&self) -> impl Iterator<Item = i32> {
+        self.live.keys().copied()
+    }
+
+    /// Sessions that were idle since then, and aren't followed, have nothing new.
+    pub(super) fn known_until(&self) -> Option<DateTime<Utc>> {
+        self.read_at.map(|at| at - OVERLAP)
     }
 
     pub(super) fn update(&mut self, backends: &[Backend], now: DateTime<Utc>) {
@@ -451,21 +406,6 @@ impl Listeners {
     pub(super) fn has_listener_of(&self, queue: &Queue) -> bool {
         self.live.values().any(|listener| listener.client.is_here && are_of(&listener.channels, queue))
     }
-}
-
-fn parse_backend(row: &Row) -> Result<Backend, Error> {
-    let text = |at| Ok::<_, Error>(row.clean_text(at)?.unwrap_or_default());
-    Ok(Backend {
-        pid: row.field(0)?,
-        started: row.field(1)?,
-        client: Client { address: text(2)?, user: text(3)?, application: text(4)?, is_here: row.field(5)? },
-        statement: row.text(6)?.unwrap_or_default(),
-        server_started: row.field(7)?,
-        signs: column(row, "signs")?,
-        sure_signs: column(row, "sure_signs")?,
-        possible_signs: column(row, "possible_signs")?,
-        statement_began: column(row, "query_start")?,
-    })
 }
 
 /// Applies a session's last statement to what's known about it. `None` if nothing suggests that it listens or claims.

@@ -1,5 +1,4 @@
-//! Reads when the server started, how many connections the database has lost, and how often it rolls back. Every role may
-//! read that.
+//! Follows when the server started, how many connections the database has lost, and how often it rolls back.
 
 use std::collections::VecDeque;
 
@@ -7,8 +6,6 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::listeners::Gap;
 use crate::model::{LostConnections, Reading, Trouble};
-use crate::postgres::{Error, Session, column};
-use crate::sampler::pacer::{Periodic, SmallRead};
 
 /// A session that ends adds itself to the statistics within this time.
 const COUNTED_WITHIN: TimeDelta = TimeDelta::seconds(1);
@@ -20,13 +17,22 @@ const ROLLBACK_READS: usize = 7;
 /// Fewer may be pgwake's own, or chance.
 const FEWEST_ROLLBACKS: i64 = 5;
 
-#[derive(Debug)]
+/// One read of the database's statistics.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LossCounts {
+    pub at: DateTime<Utc>,
+    pub server_started: DateTime<Utc>,
+    pub rollbacks: i64,
+    pub lost: LostConnections,
+}
+
+#[derive(Clone, Debug)]
 struct Rollbacks {
     at: DateTime<Utc>,
     total: i64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Losses {
     pub server_started: Reading<DateTime<Utc>>,
     pub lost: Reading<LostConnections>,
@@ -34,23 +40,31 @@ pub(super) struct Losses {
     cuts: Vec<Gap>,
     /// The last reads, oldest first.
     rollbacks: VecDeque<Rollbacks>,
-    statistics: Periodic<()>,
-    /// Asking again would only fill the server's log.
-    is_refused: bool,
 }
 
 impl Losses {
-    /// Reads the figures if it's time to.
-    pub(super) async fn refresh(&mut self, session: &Session) {
-        if self.is_refused || !self.statistics.is_due() {
-            return;
+    pub(super) fn add(&mut self, read: Result<LossCounts, Trouble>) {
+        let LossCounts { at: now, server_started, rollbacks, lost } = match read {
+            Ok(counts) => counts,
+            Err(why) => {
+                self.server_started = Reading::unknown(why.clone());
+                self.lost = Reading::unknown(why);
+                return;
+            }
+        };
+        self.server_started = Reading::exact(server_started, now);
+        if self.rollbacks.len() == ROLLBACK_READS {
+            self.rollbacks.pop_front();
         }
-        let answer = self.read(session).await;
-        if let Err(e) = self.statistics.keep_small(SmallRead::LostConnections, answer) {
-            self.is_refused = e.is_unsupported() || e.trouble() == Trouble::NoPrivilege;
-            self.server_started = Reading::unknown(e.trouble());
-            self.lost = Reading::unknown(e.trouble());
+        self.rollbacks.push_back(Rollbacks { at: now, total: rollbacks });
+        // Abandoned sessions don't count: many applications never close theirs.
+        if let Some((before, from)) = self.lost.current().zip(self.lost.at())
+            && (lost.killed, lost.fatal) != (before.killed, before.fatal)
+        {
+            self.cuts.push(Gap { from, to: now });
         }
+        self.cuts.retain(|cut| now - cut.to < KEEP_CUTS_FOR);
+        self.lost = Reading::exact(lost, now);
     }
 
     /// Whether the server ended any session of the database in that time. `None` until the next read.
@@ -68,33 +82,5 @@ impl Losses {
         let rollbacks = last.total - first.total;
         let seconds = (last.at - first.at).as_seconds_f64();
         (rollbacks >= FEWEST_ROLLBACKS && seconds > 0.0).then(|| rollbacks as f64 / seconds)
-    }
-
-    async fn read(&mut self, session: &Session) -> Result<(), Error> {
-        let row = session.query_one(include_str!("losses.sql"), &[]).await?;
-        let now = column(&row, "now")?;
-        self.server_started = Reading::exact(column(&row, "started")?, now);
-        if self.rollbacks.len() == ROLLBACK_READS {
-            self.rollbacks.pop_front();
-        }
-        self.rollbacks.push_back(Rollbacks { at: now, total: column(&row, "rollbacks")? });
-        let Some(abandoned) = column::<Option<i64>>(&row, "abandoned")? else {
-            self.lost = Reading::unknown(Trouble::NotApplicable("needs PostgreSQL 14".to_owned()));
-            return Ok(());
-        };
-        let lost = LostConnections {
-            abandoned: abandoned.unsigned_abs(),
-            fatal: column::<i64>(&row, "fatal")?.unsigned_abs(),
-            killed: column::<i64>(&row, "killed")?.unsigned_abs(),
-        };
-        // Abandoned sessions don't count: many applications never close theirs.
-        if let Some((before, from)) = self.lost.current().zip(self.lost.at())
-            && (lost.killed, lost.fatal) != (before.killed, before.fatal)
-        {
-            self.cuts.push(Gap { from, to: now });
-        }
-        self.cuts.retain(|cut| now - cut.to < KEEP_CUTS_FOR);
-        self.lost = Reading::exact(lost, now);
-        Ok(())
     }
 }

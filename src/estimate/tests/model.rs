@@ -13,9 +13,9 @@ use crate::diagnosis::harm::Harm;
 use crate::diagnosis::views::check::{Ranges, check};
 use crate::diagnosis::{Assessment, Diagnosis, Problem};
 use crate::diagnosis::{FINDINGS, Level, Remedy, Watch};
-use crate::estimate::{Counted, Estimator, Followed};
+use crate::estimate::{Estimator, Observation, Wanted};
 use crate::export::metrics::render;
-use crate::model::{JobState, Limits, LinkState, Reading, Sample, Served, Trouble, WorkerSessions};
+use crate::model::{Cost, JobState, Limits, LinkState, Reading, Sample, Served, Trouble, WorkerSessions};
 use crate::queue::Ends;
 
 /// The pacer lets no such read rest for longer.
@@ -64,53 +64,42 @@ impl Watcher {
 
     pub(super) fn look(&mut self, world: &World) -> Diagnosis {
         let now = world.now;
-        let mut figures = world.figures();
+        let mut read = world.observation();
         if self.drains {
-            figures.workers = Reading::exact(Vec::from_iter(world.report()), at(now));
+            read.workers = Reading::exact(Vec::from_iter(world.report()), at(now));
         }
-        self.spoil(&mut figures, now);
-        figures.cost.interval_ms = self.interval_s * 1_000;
-        figures.cost.effective_ms = figures.cost.interval_ms;
-        let counted = Counted {
-            figures,
-            holders: None,
-            counts_unmarked: false,
-            arrived: self.read_arrivals(world),
-            arrivals_lag: world.setting.counts_inserts,
-            surveyed_done: world.surveyed_done(),
-            backends: &[],
-            has_all_backends: true,
-            is_standby: false,
-        };
-        let mut sample = self.estimator.count(counted, &self.sample);
+        self.spoil(&mut read, now);
+        let interval_ms = self.interval_s * 1_000;
+        read.cost = Cost { pass_ms: read.batch_ms, interval_ms, effective_ms: interval_ms };
+        read.inserts.counter = self.read_arrivals(world);
+        read.server.has_all_backends = true;
         let is_line_read =
             [Read::Waiting, Read::FirstJobs].iter().all(|read| self.outages.miss(*read, now).is_none());
-        let first_jobs = is_line_read.then(|| world.first_jobs(self.estimator.followed_ids()));
-        let mut followed = Followed { first_jobs, ..Followed::default() };
-        let inflow = world.inflow();
-        followed.activity.became_due = Reading::exact(inflow.all, at(world.now));
-        followed.inflow = Some(inflow);
-        followed.ways.limits = self.limits.clone();
-        followed.ways.is_foreign = true;
-        followed.ways.may_disconnect = true;
-        followed.ways.arrivals_lag = world.setting.counts_inserts;
+        let followed_ids = self.estimator.wanted().map(|wanted| wanted.followed_ids.clone());
+        read.first_jobs = is_line_read.then(|| world.first_jobs(followed_ids.unwrap_or_default()));
+        read.periodic.inflow = Reading::exact(world.inflow(), at(now));
+        read.ways.limits = self.limits.clone();
+        read.ways.is_foreign = true;
+        read.ways.may_disconnect = true;
+        read.ways.arrivals_lag = world.setting.counts_inserts;
         if world.named_queues != [None] {
-            followed.ways.workers_serve = Served::Queue;
+            read.ways.workers_serve = Served::Queue;
         }
         if world.setting.replaces_rows {
-            followed.ways.retry_adds_row = true;
-            followed.ways.rescue =
-                toml::from_str("by = 'claim'\non_failure = 'replaces'").map(Some).unwrap();
+            read.ways.retry_adds_row = true;
+            read.ways.rescue = toml::from_str("by = 'claim'\non_failure = 'replaces'").map(Some).unwrap();
         }
         if let Some(began) = self.session_began {
             let sessions =
                 WorkerSessions { workers: 1, first_started: Some(at(began)), ..WorkerSessions::default() };
-            followed.activity.sessions = Reading::exact(sessions, at(now));
+            read.periodic.activity.sessions = Reading::exact(sessions, at(now));
         }
-        followed.last_give_up_s = world.log.give_up.map(|then| (now - then) as f64);
-        followed.ends = self.read_ends(world);
-        followed.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
-        self.estimator.follow(&mut sample, followed, &Thresholds::default());
+        if let Some(then) = world.log.give_up {
+            read.periodic.last_give_up_s = Reading::exact((now - then) as f64, at(now));
+        }
+        read.ends = self.read_ends(world);
+        read.table.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
+        let sample = self.estimator.step(read, &Thresholds::default());
         self.watch.observe(&sample, None);
         self.sample = sample;
         let verdict = self.watch.diagnose(&self.sample);
@@ -141,32 +130,28 @@ impl Watcher {
         format!("{}\t{level:?}\t{firing:?}\t{headline}\t{keys:?}\t{figures}\n", world.now)
     }
 
-    /// A figure whose read has failed keeps its last value, as in the sampler.
-    fn spoil(&self, figures: &mut Sample, now: i64) {
-        fn keep<T: Clone>(reading: &mut Reading<T>, last: &Reading<T>, why: &Trouble) {
-            *reading = Reading::unknown(why.clone()).or_last(last);
-        }
-        let (counts, last) = (&mut figures.counts, &self.sample.counts);
+    fn spoil(&self, read: &mut Observation, now: i64) {
+        let (jobs, last) = (&mut read.jobs, &self.sample.counts);
         if let Some(why) = self.outages.trouble(Read::Waiting, now) {
-            keep(&mut counts.ready, &last.ready, &why);
-            keep(&mut counts.scheduled, &last.scheduled, &why);
-            keep(&mut figures.vitals.oldest_ready, &self.sample.vitals.oldest_ready, &why);
-            figures.groups.by_type.insert(JobState::Ready, Reading::unknown(why));
+            jobs.counts.ready = Reading::unknown(why.clone());
+            jobs.counts.scheduled = Reading::unknown(why.clone());
+            jobs.oldest = Reading::unknown(why.clone());
+            jobs.groups.by_type.insert(JobState::Ready, Reading::unknown(why));
         }
         if let Some(why) = self.outages.trouble(Read::FailedCount, now) {
-            keep(&mut counts.failed, &last.failed, &why);
+            jobs.counts.failed = Reading::unknown(why);
         } else if self.outages.miss(Read::FailedCount, now).is_some()
             && last.failed.at() >= Some(at(now - LONGEST_COUNT_REST_S))
         {
-            counts.failed = last.failed.clone();
+            jobs.counts.failed = last.failed.clone();
         }
         if let Some(why) = self.outages.trouble(Read::Leases, now) {
-            keep(&mut counts.running, &last.running, &why);
-            keep(&mut counts.expired, &last.expired, &why);
-            figures.leases = Reading::unknown(why);
+            jobs.counts.running = Reading::unknown(why.clone());
+            jobs.counts.expired = Reading::unknown(why.clone());
+            jobs.leases = Reading::unknown(why);
         }
         if let Some(why) = self.outages.trouble(Read::Reports, now) {
-            figures.workers = Reading::unknown(why);
+            read.workers = Reading::unknown(why);
         }
     }
 
@@ -199,6 +184,10 @@ impl Watcher {
         self.failed_at_last_read = world.failed;
         let known_until = self.ends_read_at.replace(now).filter(|_| !is_whole).map(|then| then - 10);
         Some(Ok(Some(world.ends(known_until))))
+    }
+
+    pub(super) fn wanted(&self) -> &Wanted {
+        self.estimator.wanted().unwrap()
     }
 
     /// Whether the key of the first problem is a release.

@@ -5,10 +5,8 @@ use std::collections::HashMap;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::world::{End, Job, Workers, World};
-use crate::estimate::FirstJobs;
-use crate::model::{
-    ByType, Counters, JobState, Lease, Reading, RunClues, Sample, Surveyed, TypeCount, WorkerRow,
-};
+use crate::estimate::{FirstJobs, JobFigures, Observation};
+use crate::model::{ByType, Counters, JobState, Lease, Reading, RunClues, Surveyed, TypeCount, WorkerRow};
 use crate::queue::{
     self, Ends, EndsOfType, FirstJob, FoundJob, IdGap, IdGaps, Inflow, Outcome, Record, Span,
 };
@@ -75,7 +73,8 @@ impl World {
         (self.now - then) as f64
     }
 
-    pub(super) fn figures(&self) -> Sample {
+    /// The first round of a pass.
+    pub(super) fn observation(&self) -> Observation {
         let now = at(self.now);
         let mut leases = Vec::new();
         for job in self.jobs.iter().filter(|job| job.started.is_some()) {
@@ -105,8 +104,7 @@ impl World {
                 ..TypeCount::default()
             });
         }
-        let mut figures = Sample::empty("jobs", now);
-        figures.cost.pass_ms = self.delay_s * 1e3;
+        let mut figures = JobFigures { done: self.surveyed_done(), ..JobFigures::default() };
         let by_type = ByType { types, seen: ready.len() as u64, ..ByType::default() };
         figures.groups.by_type.insert(JobState::Ready, Reading::exact(by_type, now));
         let counts = &mut figures.counts;
@@ -115,19 +113,24 @@ impl World {
         counts.scheduled = Reading::exact((self.jobs.len() - ready.len() - leases.len()) as u64, now);
         counts.failed = Reading::exact(self.failed, now);
         counts.expired = Reading::exact(leases.iter().filter(|it| it.is_expired(now)).count() as u64, now);
-        figures.vitals.oldest_ready =
-            Reading::exact(ready.first().map(|job| self.ago_s(job.due) + self.delay_s), now);
+        figures.oldest = Reading::exact(ready.first().map(|job| self.ago_s(job.due) + self.delay_s), now);
         figures.leases = Reading::exact(leases, now);
-        figures.workers = Reading::exact(Vec::new(), now);
         if self.setting.is_estimated {
             self.estimate_counts(&mut figures);
         }
-        figures
+        Observation {
+            queue: "jobs".to_owned(),
+            taken_at: now,
+            batch_ms: self.delay_s * 1e3,
+            jobs: figures,
+            workers: Reading::exact(Vec::new(), now),
+            ..Observation::default()
+        }
     }
 
     /// Only the failed and the scheduled jobs lack an index. A sweep notices changes since the sample before.
-    fn estimate_counts(&self, figures: &mut Sample) {
-        let now = figures.taken_at;
+    fn estimate_counts(&self, figures: &mut JobFigures) {
+        let now = at(self.now);
         for count in [&mut figures.counts.failed, &mut figures.counts.scheduled] {
             *count = Reading::estimate(*count.value().unwrap(), now);
         }
@@ -142,7 +145,7 @@ impl World {
     }
 
     /// Finished jobs per second, as the pages show them.
-    pub(super) fn surveyed_done(&self) -> Option<Reading<f64>> {
+    fn surveyed_done(&self) -> Option<Reading<f64>> {
         let done = self.log.successes.iter().rev().take_while(|at| self.now - **at < PAGES_WINDOW_S);
         let rate = done.count() as f64 / PAGES_WINDOW_S as f64;
         self.setting.is_estimated.then(|| Reading::estimate(rate, at(self.now)))

@@ -147,6 +147,10 @@ impl LockedRows {
     /// Recordings contain this text, so rewording it would change their verdicts.
     pub const NOT_ASKED: &str = "due rows don't wait";
 
+    pub(crate) fn not_asked() -> Reading<Self> {
+        Reading::unknown(crate::model::Trouble::NotApplicable(Self::NOT_ASKED.to_owned()))
+    }
+
     /// The main locker, if at least half the rows are locked. Short transactions, such as claims, don't count.
     /// Nor do the jobs of pgwake's worker.
     pub fn stuck_by(&self) -> Option<&RowLocker> {

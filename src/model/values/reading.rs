@@ -78,6 +78,10 @@ impl Trouble {
         matches!(self, Self::TimedOut | Self::Locked | Self::Disconnected | Self::Failed { .. })
     }
 
+    pub(crate) fn only_primary() -> Self {
+        Self::NotApplicable(Self::ONLY_PRIMARY.to_owned())
+    }
+
     pub fn hidden_rows() -> Self {
         Self::Failed { sqlstate: None, text: "row security hides jobs from this role".to_owned() }
     }

@@ -6,7 +6,8 @@
 //! `--search` and `--column` are stricter, because actions take them.
 //!
 //! * `counts`: counts jobs by state, type and cause, and reads the oldest job and the leases.
-//! * `progress`: how attempts have ended, and which jobs move or can't start.
+//! * `progress`: how attempts have ended, and which jobs move.
+//! * `periodic`: the simple reads that a pass repeats, such as the jobs that can't start.
 //! * `jobs`: single jobs, lists of jobs, and the search.
 //! * `filters`: turns filters and the terms of a search into SQL.
 //! * `workers`: workers, their sessions and their claims.
@@ -17,9 +18,11 @@
 
 mod capabilities;
 mod circumstances;
+mod columns;
 mod counts;
 mod filters;
 mod jobs;
+mod periodic;
 mod progress;
 mod sql;
 mod storage;
@@ -42,7 +45,7 @@ pub(super) use filters::filter_values::FilterValues;
 pub(crate) use jobs::by_id::ById;
 pub(in crate::queue) use jobs::by_id::look_up_ids;
 pub(crate) use jobs::search::{Search, SearchLimits};
-pub(crate) use progress::activity::Inflow;
+pub(crate) use periodic::{AnyRead, Asking, Inflow, PERIODIC_READS, PeriodicAnswers, ReadPace, why_unread};
 pub(crate) use progress::activity_plan::ActivityPlan;
 #[cfg(test)]
 pub(crate) use progress::ends::OpenJob;
@@ -65,9 +68,9 @@ pub(crate) use storage::page_reads::Extent;
 pub(crate) use storage::places::{Places, StatePlaces};
 pub(crate) use storage::row_changes::{RowChanges, SinceVacuum};
 pub(super) use storage::scans::place_states;
-pub(crate) use workers::library_workers::Connected;
 pub use workers::own_workers::server_now;
 #[cfg(feature = "internals")]
 pub use workers::own_workers::workers;
 pub use workers::step_reader::{StepReader, watch_workers};
 pub(crate) use workers::worker_history::{ReportedReconnect, WorkerPast, read_pasts};
+pub(crate) use workers::worker_sessions::Connected;

@@ -12,7 +12,6 @@ use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, BATCH, CatalogStamp, Found, Queue, QueueError, Skipped};
 use crate::sampler::reads::server_figures::{self, ReadOnlyDefault};
-use crate::sampler::reads::standby;
 use crate::sampler::setup::Setup;
 
 pub(in crate::sampler) struct Known {
@@ -169,7 +168,7 @@ impl Known {
     /// changes.
     pub(in crate::sampler) fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
         match &self.read_only_default {
-            _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
+            _ if self.server.role == Role::Standby => Reading::unknown(Trouble::only_primary()),
             Ok(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
                 "this role is set to read-only, and others may not be".to_owned(),
             )),

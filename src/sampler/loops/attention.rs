@@ -20,7 +20,7 @@ pub(crate) struct Shown {
 
 impl Shown {
     /// The number of leases that are listed if there are thousands. `None`: all.
-    pub(super) fn first_leases(&self) -> Option<i64> {
+    pub(in crate::sampler) fn first_leases(&self) -> Option<i64> {
         match self.leases {
             LeaseDetail::Few => Some(50),
             LeaseDetail::FirstPages => Some(LeaseDetail::FIRST_PAGES as i64),

@@ -4,17 +4,15 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chrono::{DateTime, Utc};
 use tokio::join;
 use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
 use super::looking_back::{AuditWatch, read_last_hour};
-use super::passes::{BEFORE_RECOUNT, Extent, Passes, Site};
+use super::passes::{BEFORE_RECOUNT, Batch, Passes};
 use crate::model::{
-    Audited, ErrorDetails, FEW_QUEUES, LastHour, Link, Message, MessageSink, Note, Reading, Sample, Server,
-    Trouble, WorkerRow,
+    Audited, Cost, ErrorDetails, LastHour, Link, Message, MessageSink, Note, Sample, Server, Trouble,
 };
 use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
 use crate::queue::profile::Profile;
@@ -26,10 +24,10 @@ use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::catalog::queue_changes::describe_changes;
 use crate::sampler::catalog::unknown_tables::KnownQueues;
 use crate::sampler::pacer::{Pacer, Read};
-use crate::sampler::reads::chosen_name::NameContext;
+use crate::sampler::reads::audience::{Audience, Needs};
 use crate::sampler::reads::deeds::NewDeeds;
-use crate::sampler::reads::fast::Batch;
-use crate::sampler::reads::readings::{Audience, Surveys};
+use crate::sampler::reads::readings::Surveys;
+use crate::sampler::reads::site::Site;
 use crate::sampler::reads::spellings::for_queues;
 use crate::sampler::reads::standby::Lag;
 use crate::sampler::setup::Setup;
@@ -65,16 +63,17 @@ pub struct Sampler {
     write_access: WriteAccess,
     /// `None` without a dashboard.
     attention: Option<Attention>,
-    audience: Audience,
-    reads_errors: bool,
+    needs: Needs,
+    is_lasting: bool,
     passes: Passes,
     /// Changes when somebody has changed jobs.
     recounts: watch::Receiver<()>,
     successful: u64,
     /// The session is lost, and that has been reported.
     is_lost: bool,
-    /// End of the last outage, and the server's time at the last sample before it.
-    outage: Option<(Instant, DateTime<Utc>)>,
+    /// End of the last outage.
+    back_at: Option<Instant>,
+    rhythm: Rhythm,
     /// How long the last three passes took. Starts as zeros, so the first two passes, which warm the session's caches,
     /// never stretch the interval.
     recent_ms: [f64; 3],
@@ -102,13 +101,14 @@ impl Sampler {
             write_access: WriteAccess::default(),
             attention: None,
             open,
-            audience: Audience::Look,
-            reads_errors: true,
+            needs: Needs::default(),
+            is_lasting: false,
             recounts: passes.surveys.recounts(),
             passes,
             successful: 0,
             is_lost: false,
-            outage: None,
+            back_at: None,
+            rhythm: Rhythm::default(),
             recent_ms: [0.0; 3],
         })
     }
@@ -181,29 +181,31 @@ impl Sampler {
 
     /// From now on, samples have no causes of failures.
     pub(super) fn skip_errors(&mut self) {
-        self.reads_errors = false;
+        self.needs.skips_errors = true;
     }
 
     /// From now on, samples have no causes of failures, and nothing about the last minutes.
     pub(crate) fn read_only_leases(&mut self) {
         self.skip_errors();
-        self.passes.is_for_leases = true;
+        self.needs.only_leases = true;
     }
 
     /// From now on, samples say whether a table still gets jobs, and have no causes of failures.
     pub(crate) fn read_as_found_tables(&mut self) {
         self.skip_errors();
-        self.passes.is_for_found_tables = true;
+        self.needs.newest_job = true;
     }
 
     /// From now on, passes go on through the finished jobs until they have read them all.
     pub(crate) fn read_whole_past(&mut self) {
-        self.passes.activity.reads_whole_past = true;
+        self.needs.whole_past = true;
     }
 
     /// For the first queue whose finished jobs are still being read.
     pub(crate) fn past_progress(&self) -> Option<crate::sampler::reads::past::PastProgress> {
-        self.queues().iter().find_map(|queue| self.passes.activity.past_progress(queue.name()))
+        self.queues()
+            .iter()
+            .find_map(|queue| self.passes.memories.get(queue.name())?.activity.past_progress())
     }
 
     /// For a slow sampler, whose lists need to know where the jobs of a large table are.
@@ -213,6 +215,14 @@ impl Sampler {
 
     fn shown(&self) -> Option<Shown> {
         self.attention.as_ref().map(|attention| attention.shown.borrow().clone())
+    }
+
+    fn audience(&self, round: Round) -> Audience {
+        match self.shown() {
+            Some(shown) => Audience::Dashboard { shown, is_shown_alone: round == Round::Shown },
+            None if self.is_lasting => Audience::Exporter(self.needs),
+            None => Audience::Look(self.needs),
+        }
     }
 
     /// Fails with [`Error::Changed`] if a queue has come or gone, or got a channel. Call it between passes.
@@ -250,15 +260,11 @@ impl Sampler {
 
     /// Whether `--queue` was taken for a named queue that no library shows, and that the user hasn't tied to one.
     pub(crate) async fn lacks_chosen_name(&mut self) -> bool {
-        let known = self.open.known();
-        let context = NameContext {
-            session: &self.open.session,
-            pacer: &self.pacer,
-            limits: &for_queues(&self.setup.limits, &known.queues),
-            has_profiles: known.has_profiles,
-        };
+        let (known, audience) = (self.open.known(), self.audience(Round::All));
+        let limits = &for_queues(&self.setup.limits, &known.queues);
+        let site = Site { limits, ..site(&self.open, &self.setup, &self.pacer, &audience) };
         for queue in &known.queues {
-            if self.passes.chosen_name.search(context, queue).await {
+            if self.passes.chosen_name.search(site, queue).await {
                 return false;
             }
         }
@@ -279,32 +285,13 @@ impl Sampler {
 
     /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
-        self.passes.number += 1;
-        let began = Instant::now();
         let queues = self.open.known().queues.clone();
-        let has_unseen = self.shown().is_some_and(|shown| shown.queue.is_some());
-        let (mut samples, mut took) = (Vec::with_capacity(queues.len()), 0.0);
-        for batch in queues.chunks(BATCH) {
-            let read = self.read_batch(batch, Round::All).await?;
-            took += read.first().map_or(0.0, |s| s.cost.pass_ms);
-            samples.extend(read);
-        }
-        let pause = self.passes.histories.values().map(|history| history.readings.pause()).max();
-        let mut effective = self.stretch(took).max(pause.unwrap_or_default());
-        if queues.len() > BATCH {
-            // The next samples can't arrive sooner, and these must not count as stale until then.
-            effective = effective.max(began.elapsed());
-        }
-        if has_unseen {
-            let queues = u32::try_from(queues.len()).unwrap_or(u32::MAX);
-            effective = effective.max((PER_UNSEEN_QUEUE * queues).clamp(UNSEEN_EVERY.0, UNSEEN_EVERY.1));
-        }
-        self.complete(&mut samples, took, effective);
+        let samples = Box::pin(self.read(&queues, Round::All)).await?;
         if self.passes.number > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(&self.setup, true).await?;
         }
         // A lasting watch checks the catalog between its passes.
-        let has_changed = self.audience == Audience::Look && self.open.has_catalog_changed().await;
+        let has_changed = !self.is_lasting && self.open.has_catalog_changed().await;
         if has_changed || self.open.catalog.watch.is_due() {
             Box::pin(self.open.ensure_same_queues(&self.setup)).await?;
         }
@@ -326,72 +313,80 @@ impl Sampler {
         AuditWatch::default().read_new(&self.open.session).await
     }
 
-    async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
-        read_waiting_wake_ups();
-        let shown = self.shown();
-        let has_few = self.open.known().queues.len() <= FEW_QUEUES;
-        let on_screen = shown.as_ref().and_then(|shown| shown.queue.clone());
-        let is_wanted = self.reads_errors;
-        let reads_errors =
-            |name: &str| is_wanted && (has_few || on_screen.as_ref().is_none_or(|shown| shown == name));
-        let extent = Extent {
-            audience: self.audience,
-            reads_errors: &reads_errors,
-            checks_history: round != Round::Shown,
-            first_leases: shown.as_ref().and_then(Shown::first_leases),
-            is_unseen: round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some()),
-            shared: None,
-        };
-        let site = Site {
-            session: &self.open.session,
-            known: self.open.known(),
-            setup: &self.setup,
-            pacer: &self.pacer,
-        };
-        // The search has just read it.
-        let is_first = self.passes.number == 1;
-        let access =
-            async { if is_first { Ok(()) } else { self.write_access.ensure_same(&self.open).await } };
-        let batch = self.passes.read_batch(site, queues, extent);
-        let deadline = pass_deadline(queues.len(), self.setup.sampling.probe_timeout);
-        let both = timeout(deadline, async { join!(batch, access) });
-        let (batch, access) = both.await.map_err(|_| Error::Deadline(deadline))?;
-        let Batch { samples, is_standby } = batch?;
-        self.open.ensure_same_role(is_standby)?;
-        access?;
-        if self.passes.number > WARM_UP_PASSES
-            && let Some(sample) = samples.first()
-        {
-            self.pacer.spend(
-                Read::Pass,
-                Duration::from_secs_f64(sample.cost.pass_ms / 1e3),
-                Instant::now(),
-            );
+    async fn read(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
+        self.passes.number += 1;
+        if self.back_at.take_if(|at| at.elapsed() >= WORKERS_RETURN).is_some() {
+            self.passes.before_outage = None;
         }
-        if let Some(attention) = &self.attention {
-            attention.note(&samples);
+        let audience = self.audience(round);
+        loop {
+            let began = Instant::now();
+            let took_ms = self.observe(queues, &audience).await;
+            if let Ok(took_ms) = took_ms {
+                self.set_rhythm(round, began, took_ms);
+            }
+            let (rhythm, interval, shown) = (self.rhythm, self.setup.sampling.interval, self.shown());
+            let shown = shown.and_then(|shown| shown.queue);
+            let site = site(&self.open, &self.setup, &self.pacer, &audience);
+            let estimated =
+                self.passes.estimate(site, |name| rhythm.cost(interval, shown.as_deref() == Some(name)));
+            took_ms?;
+            if estimated.are_fit_to_show {
+                if let Some(attention) = &self.attention {
+                    attention.note(&estimated.samples);
+                }
+                return Ok(estimated.samples);
+            }
+            sleep(BEFORE_RECOUNT).await;
         }
-        Ok(samples)
     }
 
-    /// Fills in what only the sampler knows: the cost of the whole pass, and the state of the connection.
-    fn complete(&self, samples: &mut [Sample], took_ms: f64, effective: Duration) {
-        for sample in samples {
-            sample.cost.pass_ms = took_ms;
-            sample.cost.effective_ms = millis(effective);
-            // Workers couldn't report during the outage, so don't show them as dead yet.
-            let is_silent = |w: &WorkerRow, before| {
-                let reported = WorkerRow { connected: None, ..w.clone() };
-                !w.is_alive(sample.taken_at) && reported.is_alive(before)
-            };
-            if let Some((back, before)) = self.outage
-                && back.elapsed() < WORKERS_RETURN
-                && sample.workers.current().is_some_and(|all| all.iter().any(|w| is_silent(w, before)))
-            {
-                let text = "they may still be reconnecting".to_owned();
-                sample.workers = Reading::unknown(Trouble::Failed { sqlstate: None, text });
+    /// Returns the server's time.
+    async fn observe(&mut self, queues: &[Queue], audience: &Audience) -> Result<f64, Error> {
+        let site = site(&self.open, &self.setup, &self.pacer, audience);
+        let mut all_ms = 0.0;
+        for queues in queues.chunks(BATCH) {
+            read_waiting_wake_ups();
+            // The search has just read it.
+            let is_first = self.passes.number == 1;
+            let access =
+                async { if is_first { Ok(()) } else { self.write_access.ensure_same(&self.open).await } };
+            let batch = Box::pin(self.passes.observe(site, queues));
+            let deadline = pass_deadline(queues.len(), self.setup.sampling.probe_timeout);
+            let both = timeout(deadline, async { join!(batch, access) });
+            let (batch, access) = both.await.map_err(|_| Error::Deadline(deadline))?;
+            let Batch { is_standby, took_ms } = batch?;
+            self.open.ensure_same_role(is_standby)?;
+            access?;
+            if self.passes.number > WARM_UP_PASSES {
+                self.pacer.spend(Read::Pass, Duration::from_secs_f64(took_ms / 1e3), Instant::now());
             }
+            all_ms += took_ms;
         }
+        Ok(all_ms)
+    }
+
+    /// Decides when the next samples come, after a round that `began` then and has taken the server this long.
+    fn set_rhythm(&mut self, round: Round, began: Instant, took_ms: f64) {
+        let interval = self.setup.sampling.interval;
+        if round == Round::Shown {
+            self.rhythm.shown =
+                stretch_interval(interval, [took_ms; 3], &self.pacer).max(self.pause_of_shown());
+            return;
+        }
+        let queues = self.queues().len();
+        let pause = self.passes.memories.values().map(|memory| memory.readings.pause()).max();
+        let mut all = self.stretch(took_ms).max(pause.unwrap_or_default());
+        if queues > BATCH {
+            // The next samples can't arrive sooner, and these must not count as stale until then.
+            all = all.max(began.elapsed());
+        }
+        if self.shown().is_some_and(|shown| shown.queue.is_some()) {
+            let queues = u32::try_from(queues).unwrap_or(u32::MAX);
+            all = all.max((PER_UNSEEN_QUEUE * queues).clamp(UNSEEN_EVERY.0, UNSEEN_EVERY.1));
+        }
+        let shown = interval.max(self.pause_of_shown());
+        self.rhythm = Rhythm { all, shown, pass_took: began.elapsed(), pass_ms: took_ms };
     }
 
     /// Interval to the next pass. It gets longer if the passes take more than their share of the time.
@@ -421,7 +416,7 @@ impl Sampler {
         mut intervals: watch::Receiver<Duration>,
         mut stop: watch::Receiver<bool>,
     ) {
-        self.audience = if self.attention.is_some() { Audience::Dashboard } else { Audience::Exporter };
+        self.is_lasting = true;
         let mut backoff = Backoff::default();
         loop {
             let before = self.successful;
@@ -432,7 +427,6 @@ impl Sampler {
             };
             let loss = error_details(&error);
             if !std::mem::replace(&mut self.is_lost, true) {
-                self.outage.take_if(|(back, _)| back.elapsed() >= WORKERS_RETURN);
                 sink.emit(match error {
                     QueueError::Pg(Error::Changed(what)) => {
                         Message::Note(Note { warn: false, text: what.to_owned() })
@@ -491,9 +485,8 @@ impl Sampler {
         self.tell_news(sink);
         self.is_lost = false;
         // A second disconnect soon after the first belongs to the same outage.
-        let samples = self.passes.histories.values().filter_map(|history| history.last.as_ref());
-        let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
-        self.outage = last.map(|last| (Instant::now(), last));
+        self.passes.before_outage = self.passes.before_outage.or(self.passes.last_at);
+        self.back_at = Some(Instant::now());
         self.announce(sink);
         for note in describe_changes(&before, &self.open.known().server) {
             sink.emit(Message::Note(note));
@@ -518,36 +511,27 @@ impl Sampler {
         }
         loop {
             let began = Instant::now();
-            let (samples, pause) = match self.sample().await {
+            let samples = match self.sample().await {
                 // Even the clock query timed out. The figures go stale, but a new session wouldn't help a busy server.
                 Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) && self.successful > 0 => {
-                    (Vec::new(), self.stretch(began.elapsed().as_secs_f64() * 1e3))
+                    self.rhythm.pass_took = began.elapsed();
+                    self.rhythm.all = self.stretch(began.elapsed().as_secs_f64() * 1e3);
+                    Vec::new()
                 }
                 samples => {
                     let samples = samples?;
                     self.successful += 1;
-                    let pause = samples.first().map(|s| Duration::from_millis(s.cost.effective_ms));
-                    (samples, pause.unwrap_or(self.setup.sampling.interval))
+                    samples
                 }
             };
             for text in self.passes.rewinds.notes.drain(..) {
                 sink.emit(Message::Note(Note { warn: true, text }));
             }
-            let rhythm = Rhythm {
-                all: pause,
-                pass_took: began.elapsed(),
-                pass_ms: samples.first().map(|s| s.cost.pass_ms),
-            };
             self.ensure_same_guesses(&samples, sink).await?;
-            let shown = self.shown().and_then(|shown| shown.queue);
-            for mut sample in samples {
-                if shown.as_ref() == Some(&sample.queue) {
-                    sample.cost.effective_ms =
-                        millis(rhythm.of_shown(self.setup.sampling.interval.max(self.pause_of_shown())));
-                }
+            for sample in samples {
                 sink.emit(Message::Sample(Box::new(sample)));
             }
-            self.wait_for_pass(began, rhythm, sink, intervals).await?;
+            self.wait_for_pass(began, sink, intervals).await?;
         }
     }
 
@@ -555,19 +539,18 @@ impl Sampler {
     async fn wait_for_pass(
         &mut self,
         began: Instant,
-        rhythm: Rhythm,
         sink: &dyn MessageSink,
         intervals: &mut watch::Receiver<Duration>,
     ) -> Result<(), Error> {
         let attention = self.attention.clone().unwrap_or_default();
         let mut shown = attention.shown.subscribe();
         let mut before = shown.borrow_and_update().queue.clone();
-        let due = end_on_tick(began, rhythm.all);
+        let due = end_on_tick(began, self.rhythm.all);
         let mut pause = self.setup.sampling.interval.max(self.pause_of_shown());
         let mut next = end_on_tick(began, pause);
         loop {
             self.ensure_same_tables().await?;
-            let glimpse_at = self.passes.histories.values().filter_map(|it| it.glimpses.next_at()).min();
+            let glimpse_at = self.passes.memories.values().filter_map(|it| it.glimpses.next_at()).min();
             let has_room = before.is_some() && next + pause / 2 <= due;
             tokio::select! {
                 biased;
@@ -600,17 +583,10 @@ impl Sampler {
             let is_wanted =
                 |queue: &&Queue| [&name, &left].iter().any(|it| it.as_deref() == Some(queue.name()));
             let queues: Vec<Queue> = self.open.known().queues.iter().filter(is_wanted).cloned().collect();
-            let mut samples = self.read_shown(&queues).await?;
-            let took_ms = samples.first().map_or(0.0, |sample| sample.cost.pass_ms);
-
-            pause = stretch_interval(self.setup.sampling.interval, [took_ms; 3], &self.pacer)
-                .max(self.pause_of_shown());
+            let samples = self.read_shown(&queues).await?;
+            pause = self.rhythm.shown.max(self.setup.sampling.interval);
             next = end_on_tick(started, pause);
-            self.complete(&mut samples, rhythm.pass_ms.unwrap_or(took_ms), rhythm.all);
-            for mut sample in samples {
-                if name.as_ref() == Some(&sample.queue) {
-                    sample.cost.effective_ms = millis(rhythm.of_shown(pause));
-                }
+            for sample in samples {
                 sink.emit(Message::Sample(Box::new(sample)));
             }
         }
@@ -620,14 +596,14 @@ impl Sampler {
     async fn glimpse(&mut self) -> Result<(), Error> {
         let deadline = pass_deadline(1, self.setup.sampling.probe_timeout);
         for queue in &self.open.known().queues {
-            if let Some(history) = self.passes.histories.get_mut(queue.name())
-                && history.glimpses.next_at().is_some_and(|at| at <= Instant::now())
+            if let Some(memory) = self.passes.memories.get_mut(queue.name())
+                && memory.glimpses.next_at().is_some_and(|at| at <= Instant::now())
             {
                 let queue = self.passes.surveys.queue(queue);
-                let read = history.glimpses.read(
+                let read = memory.glimpses.read(
                     &self.open.session,
                     &queue,
-                    &mut history.estimator,
+                    &mut memory.estimator,
                     &self.setup.sampling,
                     &self.pacer,
                 );
@@ -639,16 +615,15 @@ impl Sampler {
 
     /// The shortest time between two samples of the queue on the screen.
     fn pause_of_shown(&self) -> Duration {
-        let history = self.shown().and_then(|shown| self.passes.histories.get(&shown.queue?));
-        history.map(|history| history.readings.pause()).unwrap_or_default()
+        let memory = self.shown().and_then(|shown| self.passes.memories.get(&shown.queue?));
+        memory.map(|memory| memory.readings.pause()).unwrap_or_default()
     }
 
     async fn read_shown(&mut self, queues: &[Queue]) -> Result<Vec<Sample>, Error> {
         if queues.is_empty() {
             return Ok(Vec::new());
         }
-        self.passes.number += 1;
-        let samples = match self.read_batch(queues, Round::Shown).await {
+        let samples = match Box::pin(self.read(queues, Round::Shown)).await {
             Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Vec::new(),
             samples => samples?,
         };
@@ -666,21 +641,29 @@ enum Round {
     Shown,
 }
 
-/// The last pass over all queues.
-#[derive(Clone, Copy)]
+/// When the next samples come.
+#[derive(Clone, Copy, Default)]
 struct Rhythm {
-    /// The time from its start to that of the next.
+    /// The time from the start of the last pass over all queues to that of the next.
     all: Duration,
+    /// The same for the queue on the screen.
+    shown: Duration,
+    /// How long that pass over all queues took.
     pass_took: Duration,
     /// The server's share of that.
-    pass_ms: Option<f64>,
+    pass_ms: f64,
 }
 
 impl Rhythm {
-    /// The longest time between two samples of the shown queue, which has to wait for a pass over all.
-    fn of_shown(self, pause: Duration) -> Duration {
-        pause.max(self.pass_took).min(self.all)
+    fn cost(self, interval: Duration, is_shown: bool) -> Cost {
+        // The shown queue has to wait for a pass over all.
+        let effective = if is_shown { self.shown.max(self.pass_took).min(self.all) } else { self.all };
+        Cost { pass_ms: self.pass_ms, interval_ms: millis(interval), effective_ms: millis(effective) }
     }
+}
+
+fn site<'a>(open: &'a Opened, setup: &'a Setup, pacer: &'a Pacer, audience: &'a Audience) -> Site<'a> {
+    Site { session: &open.session, known: open.known(), setup, pacer, audience, limits: &setup.limits }
 }
 
 fn millis(time: Duration) -> u64 {

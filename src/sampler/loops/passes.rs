@@ -3,64 +3,53 @@
 
 use std::time::{Duration, Instant};
 
-use futures_util::FutureExt;
-use tokio::time::sleep;
+use chrono::{DateTime, Utc};
 
-use crate::config::Thresholds;
-use crate::estimate::Followed;
-use crate::model::{Quality, Reading, Sample};
-use crate::postgres::{Error, Session};
-use crate::queue::{BATCH, Queue};
-use crate::sampler::catalog::known::Known;
-use crate::sampler::pacer::Pacer;
-use crate::sampler::reads::activity::{ActivityWatch, Context};
-use crate::sampler::reads::ask_server::SharedFigures;
-use crate::sampler::reads::calm::{Calm, Ease};
-use crate::sampler::reads::chosen_name::{ChosenName, NameContext};
+use crate::estimate::Observation;
+use crate::model::{Cost, Sample};
+use crate::postgres::Error;
+use crate::queue::Queue;
+use crate::sampler::reads::calm::Calm;
+use crate::sampler::reads::chosen_name::ChosenName;
 use crate::sampler::reads::deeds::{DeedWatch, PassStart};
-use crate::sampler::reads::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
-use crate::sampler::reads::readings::{Audience, Surveys};
+use crate::sampler::reads::fast::{Rewinds, read_first_round};
+use crate::sampler::reads::memory::Memories;
+use crate::sampler::reads::readings::Surveys;
+use crate::sampler::reads::second_round::read_second_round;
+use crate::sampler::reads::site::Site;
 use crate::sampler::reads::spellings::{Spellings, for_queues};
-use crate::sampler::setup::Setup;
 
 /// A pass follows the one before no sooner than this, or its rates would be noise.
 pub(super) const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
 
 #[derive(Default)]
 pub(super) struct Passes {
-    pub histories: Histories,
+    pub memories: Memories,
     pub surveys: Surveys,
-    pub activity: ActivityWatch,
     pub rewinds: Rewinds,
     pub deeds: DeedWatch,
     pub chosen_name: ChosenName,
-    pub spellings: Spellings,
-    /// Whether a pass ends with its first round, which has the counts and the leases.
-    pub is_for_leases: bool,
-    /// Whether `check` or the exporter has found the tables by itself.
-    pub is_for_found_tables: bool,
+    spellings: Spellings,
     /// The number of the current pass.
     pub number: u64,
+    /// The server's time at the last pass.
+    pub last_at: Option<DateTime<Utc>>,
+    /// The time of the last pass before an outage, while workers may still be reconnecting.
+    pub before_outage: Option<DateTime<Utc>>,
+    /// What was read, and isn't a sample yet. The next reads leave out what these have, so the estimators must get each one.
+    observations: Vec<Observation>,
 }
 
-/// The database that a pass reads.
-#[derive(Clone, Copy)]
-pub(super) struct Site<'a> {
-    pub session: &'a Session,
-    pub known: &'a Known,
-    pub setup: &'a Setup,
-    pub pacer: &'a Pacer,
+pub(super) struct Batch {
+    pub is_standby: bool,
+    /// The server's time.
+    pub took_ms: f64,
 }
 
-/// What a batch may leave out. [`Pass`] and [`Context`] explain the fields.
-#[derive(Clone, Copy)]
-pub(super) struct Extent<'a> {
-    pub audience: Audience,
-    pub reads_errors: &'a (dyn Fn(&str) -> bool + Sync),
-    pub checks_history: bool,
-    pub first_leases: Option<i64>,
-    pub is_unseen: bool,
-    pub shared: Option<&'a SharedFigures>,
+pub(super) struct Estimated {
+    pub samples: Vec<Sample>,
+    /// False if a queue has stopped being healthy while some of its counts rested. The pass must then be made again.
+    pub are_fit_to_show: bool,
 }
 
 impl Passes {
@@ -78,163 +67,91 @@ impl Passes {
             if new.is_some_and(|new| {
                 (old.profile().is_guessed() || new.profile().is_guessed()) && new.has_times_of(old)
             }) {
-                if let Some(history) = self.histories.get_mut(old.name()) {
-                    history.estimator.forget_counts();
+                if let Some(memory) = self.memories.get_mut(old.name()) {
+                    memory.estimator.forget_counts();
                 }
             } else {
-                self.histories.remove(old.name());
-                self.rewinds.clients.forget(old.name());
-                self.activity.forget(old.name());
+                self.memories.remove(old.name());
             }
         }
         self.surveys.forget_queues();
-        self.activity.forget_plans();
+        for memory in self.memories.values_mut() {
+            memory.activity.forget_plan();
+        }
     }
 
     /// Makes the next pass read everything, because somebody has just changed jobs.
     pub(super) fn end_rests(&mut self) {
-        for history in self.histories.values_mut() {
-            history.readings.end_rests();
-            history.calm = Calm::default();
+        for memory in self.memories.values_mut() {
+            memory.readings.end_rests();
+            memory.calm = Calm::default();
         }
     }
 
-    pub(super) async fn read_batch(
-        &mut self,
-        site: Site<'_>,
-        queues: &[Queue],
-        extent: Extent<'_>,
-    ) -> Result<Batch, Error> {
-        let may_rest = extent.audience.is_lasting() && site.known.queues.len() <= BATCH;
-        if !may_rest {
-            // There may have been fewer queues before, and nothing would end such a calm.
-            for history in self.histories.values_mut() {
-                if std::mem::take(&mut history.calm).ease() > Ease::None {
-                    history.readings.end_calm();
-                }
-            }
-        }
-        let batch = self.read_once(site, queues, extent).boxed().await?;
-        if !may_rest || self.follow_calm(&batch.samples, &site.setup.thresholds) {
-            return Ok(batch);
-        }
-        sleep(BEFORE_RECOUNT).await;
-        self.read_once(site, queues, extent).boxed().await
-    }
-
-    /// Returns false if a queue has stopped being healthy while some of its counts rested.
-    fn follow_calm(&mut self, samples: &[Sample], limits: &Thresholds) -> bool {
-        let mut are_fit_to_show = true;
-        for sample in samples {
-            let Some(history) = self.histories.get_mut(&sample.queue) else { continue };
-            let before = history.calm.ease();
-            history.calm.follow(sample, limits, Instant::now());
-            if history.calm.ease() < before {
-                history.readings.end_calm();
-                are_fit_to_show &= !sample.counts.has_earlier(sample.taken_at);
-            }
-        }
-        are_fit_to_show
-    }
-
-    async fn read_once(
-        &mut self,
-        site: Site<'_>,
-        queues: &[Queue],
-        extent: Extent<'_>,
-    ) -> Result<Batch, Error> {
-        let Site { session, known, setup, pacer } = site;
-        let Setup { sampling, thresholds, limits, conninfo, .. } = setup;
-        let is_one_of_many = known.queues.len() > BATCH;
-        let stated = for_queues(limits, &known.queues);
-        let limits = &self.spellings.apply(&stated);
-        let pass = Pass {
-            sampling,
-            pacer,
-            thresholds,
-            limits,
-            surveys: &self.surveys,
-            audience: extent.audience,
-            reads_errors: extent.reads_errors,
-            number: self.number,
-            is_one_of_many,
-            checks_history: extent.checks_history,
-            first_leases: extent.first_leases,
-            shared: extent.shared.map(|figures| (figures, conninfo.dbname.as_str())),
-        };
+    /// Reads these queues. [`Passes::estimate`] must follow the last batch, even if one has failed.
+    pub(super) async fn observe(&mut self, site: Site<'_>, queues: &[Queue]) -> Result<Batch, Error> {
+        let stated = for_queues(site.limits, &site.known.queues);
         let began = Instant::now();
-        // Boxed, because these futures are too large for the stack of a debug build.
-        let Batch { mut samples, is_standby } =
-            Box::pin(run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass)).await?;
-        self.spellings.note(&stated, &samples);
         let limits = &self.spellings.apply(&stated);
-        let context = Context {
-            session,
-            sampling,
-            pacer,
-            limits,
-            histories: &self.histories,
-            is_standby,
-            is_one_of_many,
-            is_unseen: extent.is_unseen,
-            audience: extent.audience,
-        };
+        // Boxed, because these futures are too large for the stack of a debug build.
+        let first_round = read_first_round(
+            Site { limits, ..site },
+            queues,
+            &mut self.memories,
+            &mut self.rewinds,
+            &self.surveys,
+        );
+        let mut all = Box::pin(first_round).await?;
+        for read in &all {
+            self.spellings.note(&stated, &read.queue, &read.jobs.groups, None);
+        }
+        let site = Site { limits: &self.spellings.apply(&stated), ..site };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
-        let mut followed = if self.is_for_leases {
-            Vec::from_iter(
-                queues.iter().map(|queue| Followed { ways: queue.ways(), ..Followed::default() }),
-            )
-        } else {
-            Box::pin(self.activity.read(context, &queues, &samples)).await
-        };
-        let of_name = NameContext { session, pacer, limits, has_profiles: known.has_profiles };
-        Box::pin(self.chosen_name.follow(of_name, &queues, &samples, &mut followed)).await;
-        let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;
+        Box::pin(read_second_round(site, &queues, &mut self.memories, &mut all)).await;
+        for (read, queue) in all.iter_mut().zip(&queues) {
+            read.pass = self.number;
+            read.before_outage = self.before_outage;
+            if !read.server.is_standby {
+                read.claims = Some(self.rewinds.clients.recent_claims(queue));
+            }
+        }
+        let Some(first) = all.first() else { return Ok(Batch { is_standby: false, took_ms: 0.0 }) };
+        let batch = Batch { is_standby: first.server.is_standby, took_ms: first.batch_ms };
+        let start = PassStart { on_server: first.taken_at, here: began };
+        self.last_at = Some(start.on_server);
+        let from = self.observations.len();
+        self.observations.extend(all);
+        Box::pin(self.chosen_name.follow(site, &queues, &mut self.observations[from..])).await;
         // After the ends, so that a release which they show is known, too.
-        if let Some(sample) = samples.first() {
-            let start = PassStart { on_server: sample.taken_at, here: began };
-            self.deeds.tell(session, &known.queues, &mut self.histories, start).await?;
-        }
-        for ((sample, mut followed), queue) in samples.iter_mut().zip(followed).zip(&queues) {
-            if !is_standby {
-                followed.claims = self.rewinds.clients.recent_claims(queue, sample);
-            }
-            sample.cost.pass_ms += first_jobs_ms;
-            let history = self.histories.entry(sample.queue.clone()).or_default();
-            if self.is_for_found_tables {
-                followed.activity.gets_jobs =
-                    Some(history.newest_job.is_recent(sample, session, pacer, queue).await);
-            }
-            history.estimator.follow(sample, followed, thresholds);
-            sample.activity.missed.extend(history.missed());
-            history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);
-        }
-        for (sample, queue) in samples.iter_mut().zip(&queues) {
-            if let Some(history) = self.histories.get_mut(&sample.queue) {
-                history.unserved.add_to(sample, session, pacer, queue).await;
-            }
-        }
-        note_dead_holders(&mut self.histories, &samples);
-        self.spellings.note(&stated, &samples);
-        for sample in &mut samples {
-            sample.evidence.read_only = known.is_read_only(sample.taken_at);
-            if sample.ways.zone_doubt.is_some() {
-                mark_doubted_figures(sample);
-            }
-        }
-        Ok(Batch { samples, is_standby })
+        self.deeds.tell(site.session, &site.known.queues, &mut self.memories, start).await?;
+        Ok(batch)
     }
-}
 
-/// In the true zone, more jobs may be due and more leases expired.
-fn mark_doubted_figures(sample: &mut Sample) {
-    let counts = &mut sample.counts;
-    counts.expired = counts.expired.clone().bound_if(true);
-    if counts.scheduled.current() != Some(&0) {
-        counts.ready = counts.ready.clone().bound_if(true);
+    /// Makes a sample of each observation. `cost_of` gets a queue's name.
+    pub(super) fn estimate(&mut self, site: Site<'_>, cost_of: impl Fn(&str) -> Cost) -> Estimated {
+        let stated = for_queues(site.limits, &site.known.queues);
+        let may_rest = site.audience.is_lasting() && !site.has_many_queues();
+        let mut estimated = Estimated { samples: Vec::new(), are_fit_to_show: true };
+        for mut read in std::mem::take(&mut self.observations) {
+            read.cost = cost_of(&read.queue);
+            let memory = self.memories.entry(read.queue.clone()).or_default();
+            let sample = memory.estimator.step(read, &site.setup.thresholds);
+            memory.glimpses.plan(memory.estimator.wanted().is_some_and(|it| it.glimpses), sample.taken_at);
+            let before = memory.calm.ease();
+            if may_rest {
+                memory.calm.follow(&sample, &site.setup.thresholds, Instant::now());
+            } else {
+                // There may have been fewer queues before.
+                memory.calm = Calm::default();
+            }
+            if memory.calm.ease() < before {
+                memory.readings.end_calm();
+                estimated.are_fit_to_show &= !sample.counts.has_earlier(sample.taken_at);
+            }
+            let past = sample.activity.past.value().map(AsRef::as_ref);
+            self.spellings.note(&stated, &sample.queue, &sample.groups, past);
+            estimated.samples.push(sample);
+        }
+        estimated
     }
-    if let Some(jobs) = counts.scheduled.exact_value().filter(|jobs| **jobs > 0) {
-        counts.scheduled = Reading::new(*jobs, Quality::Estimate, sample.taken_at);
-    }
-    sample.vitals.oldest_ready = sample.vitals.oldest_ready.clone().bound_if(true);
 }

@@ -27,8 +27,9 @@ use crate::queue::{BATCH, Fact, LeaseDoubt, Queue, QueueError, SearchLimits};
 use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::pacer::{Pacer, Read};
 use crate::sampler::reads::answers::reading;
+use crate::sampler::reads::audience::Audience;
 use crate::sampler::reads::calm::Ease;
-use crate::sampler::reads::readings::{Audience, Budget, Context, Readings, Surveys};
+use crate::sampler::reads::readings::{Budget, Context, Readings, Surveys};
 use crate::sampler::reads::server_figures::Clock;
 use crate::sampler::reads::{server_figures, standby, vacuum_blockers};
 use crate::sampler::setup::Setup;
@@ -210,12 +211,16 @@ impl SlowSampler {
         }
         self.open_session().await?;
         let Some(opened) = &self.open else { return Ok(Vec::new()) };
-        let audience = if self.is_lasting { Audience::Exporter } else { Audience::Look };
+        let audience = if self.is_lasting {
+            Audience::Exporter(Default::default())
+        } else {
+            Audience::Look(Default::default())
+        };
         let how = How {
             sampling: &sampling,
             attention: &self.attention,
             surveys: &self.surveys,
-            budget: &Budget::new(audience, &sampling, &self.pacer),
+            budget: &Budget::new(&audience, &sampling, &self.pacer),
             is_full,
         };
         if self.readings.is_none() {

@@ -1,430 +1,252 @@
-//! Reads what the tables say about the last minutes. These reads follow the fast pass at their own, slower
-//! pace, so that a command that looks once judges the same evidence as an open dashboard.
+//! Reads what one queue's tables say about the last minutes. Most of that has a slower pace than the passes, so that a command
+//! that looks once judges the same evidence as an open dashboard.
 
-use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use chrono::{DateTime, Utc};
-use futures_util::future::join_all;
 use tokio::join;
 
-use super::calm::Ease;
+use super::answers::only_if;
 use super::ends::EndsReader;
-use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
-use super::past::{Allowance, PastReader};
-use super::readings::{Audience, Budget};
-use super::{answers, server_figures, standby};
-use crate::config::Sampling;
-use crate::estimate::Followed;
-use crate::model::constants::WAITS_S;
-use crate::model::{
-    Activity, Attempts, HeldBack, Limits, MissedRead, OtherStates, Overdue, Reading, Repeats, Sample,
-    SlowClaims, Subject, Trouble, WorkerSessions,
-};
+use super::past::{Allowance, PastProgress, PastReader};
+use super::periodic::PeriodicReads;
+use super::readings::Budget;
+use super::site::Site;
+use super::worker_sessions::SessionsReader;
+use crate::estimate::{Observation, Wanted};
+use crate::model::{Reading, Trouble};
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Connected, Ends, Inflow, Queue};
-use crate::sampler::pacer::{Pacer, Periodic, Read, SmallRead};
+use crate::queue::{ActivityPlan, Asking, Ends, Queue, ReadPace, why_unread};
+use crate::sampler::pacer::{Periodic, Read, SmallRead};
 
 /// Seconds after which a ready job counts as waiting.
-const WAITS: f64 = 1.0;
-/// Seconds that the oldest job waits before the growth of the backlog is measured. The burst that began the backlog
-/// must be outside the span of that rate.
-const BACKLOG: f64 = Attempts::RATE_SPAN_S + 0.5;
-/// While a queue is calm, its table is searched for unknown states this often.
-const CALM_OTHER_STATES_EVERY: Duration = Duration::from_secs(30);
+const WAITS_S: f64 = 1.0;
+
+/// One queue in the second round.
+#[derive(Clone, Copy)]
+pub(super) struct Target<'a> {
+    pub queue: &'a Queue,
+    /// `None` in its first pass.
+    pub wanted: Option<&'a Wanted>,
+    pub is_calm: bool,
+}
 
 #[derive(Default)]
-struct Watch {
+pub(in crate::sampler) struct ActivityReader {
     plan: Periodic<ActivityPlan>,
     /// The queue whose statements the plan has.
     planned_for: Option<Queue>,
-    /// Its time is that of the whole batch.
-    activity: Periodic<Activity>,
-    /// The counts at the last read, unless jobs have come or waited since.
+    /// That of the slower reads. Its time is that of the whole batch.
+    pace: Periodic<()>,
+    /// The counts at the last of those, unless jobs have come or waited since.
     still: Option<StillCounts>,
+    /// Why the table wasn't read then.
+    put_off: Option<Trouble>,
+    /// The counter of inserts in the last pass, and the rows that had left the counts when they were last whole.
+    inserts: Option<i64>,
+    rows_gone: Option<i64>,
+    has_new_rows: bool,
+    periodic: PeriodicReads,
     first_jobs: FirstJobsReader,
-    last_give_up_s: Periodic<Option<f64>>,
-    held_back: Periodic<Option<HeldBack>>,
-    repeats: Periodic<Option<Repeats>>,
-    overdue: Periodic<Option<Overdue>>,
-    other_states: Periodic<Option<OtherStates>>,
-    leader: Periodic<Option<Option<String>>>,
-    inflow: Reading<Inflow>,
-    ends_reader: EndsReader,
-    past_reader: PastReader,
-    /// These two are for the next sample.
-    ends: Option<Result<Option<Ends>, Trouble>>,
-    connected: Option<Connected>,
+    sessions: SessionsReader,
+    ends: EndsReader,
+    past: PastReader,
 }
 
-/// What all queues of a batch share.
-#[derive(Clone, Copy)]
-pub(in crate::sampler) struct Context<'a> {
-    pub session: &'a Session,
-    pub sampling: &'a Sampling,
-    pub pacer: &'a Pacer,
-    pub limits: &'a [Limits],
-    pub histories: &'a Histories,
-    pub is_standby: bool,
-    /// With hundreds of queues, those in which nothing waits or runs are left out.
-    pub is_one_of_many: bool,
-    /// Whether no screen shows these queues. Those in which nothing moves are then read rarely.
-    pub is_unseen: bool,
-    pub audience: Audience,
-}
-
-impl Context<'_> {
-    fn skips(&self, sample: &Sample) -> bool {
-        self.is_one_of_many && is_idle(sample) && !self.expects_successes(sample)
+impl ActivityReader {
+    pub(in crate::sampler) fn past_progress(&self) -> Option<PastProgress> {
+        self.past.progress()
     }
 
-    fn is_calm(&self, sample: &Sample) -> bool {
-        self.histories.get(&sample.queue).is_some_and(|history| history.calm.ease() > Ease::None)
+    /// The queue was opened again, so its statements may be others.
+    pub(in crate::sampler) fn forget_plan(&mut self) {
+        self.plan = Periodic::default();
+        self.pace.make_due();
     }
 
-    /// The ends and the search for unknown states may each scan the table, which a healthy queue needs less often.
-    fn is_at_ease(&self, watch: &Watch, sample: &Sample) -> bool {
-        let pause = self.pacer.pause(Read::CalmActivity, watch.activity.usual_time(), Instant::now());
+    /// The server's time for the first jobs in this pass. Without an index, it sorts all that wait.
+    pub(super) fn first_jobs_took(&self) -> Duration {
+        self.first_jobs.took()
+    }
+
+    /// Returns whether the slower reads are due.
+    pub(super) fn begin_pass(&mut self, site: Site<'_>, target: Target<'_>, read: &Observation) -> bool {
+        let inserts = read.inserts.counter.clone().ok().flatten();
+        let before = std::mem::replace(&mut self.inserts, inserts);
+        self.has_new_rows = before.is_some_and(|before| inserts > Some(before));
+        let may_have_arrivals =
+            self.has_new_rows || target.wanted.and_then(|it| it.arrival_rate) != Some(0.0);
+        self.still.take_if(|counts| may_have_arrivals || still_counts(read) != Some(*counts));
+        let rests = site.audience.is_in_background()
+            && self.still.is_some()
+            && self.pace.is_newer_than(Read::Activity.longest_pause());
+        // The ends and the search for unknown states may each scan the table, which a healthy queue needs less often.
+        let calm_pause = site.pacer.pause(Read::CalmActivity, self.pace.usual_time(), Instant::now());
         // The rest ends a little early, so that it doesn't just miss a sample.
-        self.is_calm(sample) && watch.activity.is_newer_than(pause.mul_f64(0.95))
+        let is_at_ease = target.is_calm && self.pace.is_newer_than(calm_pause.mul_f64(0.95));
+        self.pace.is_due() && !rests && !is_skipped(site, read) && !is_at_ease
     }
 
-    fn expects_successes(&self, sample: &Sample) -> bool {
-        self.limits.iter().any(|own| own.expect_every_s.is_some() && own.is_for_queue(&sample.queue))
-    }
-}
-
-#[derive(Default)]
-pub(in crate::sampler) struct ActivityWatch {
-    queues: HashMap<String, Watch>,
-    /// Whether a person has asked for all finished jobs.
-    pub reads_whole_past: bool,
-}
-
-impl ActivityWatch {
-    pub(in crate::sampler) fn forget(&mut self, queue: &str) {
-        self.queues.remove(queue);
-    }
-
-    pub(in crate::sampler) fn past_progress(&self, queue: &str) -> Option<super::past::PastProgress> {
-        self.queues.get(queue)?.past_reader.progress()
-    }
-
-    /// The queues were opened again, so their statements may be others.
-    pub(in crate::sampler) fn forget_plans(&mut self) {
-        for watch in self.queues.values_mut() {
-            watch.plan = Periodic::default();
-            watch.activity.make_due();
-        }
-    }
-
-    /// The server's time for the first jobs of these queues in the last pass. Without an index, it sorts all that wait.
-    pub(in crate::sampler) fn first_jobs_took(&self, queues: &[Queue]) -> Duration {
-        let watches = queues.iter().filter_map(|queue| self.queues.get(queue.name()));
-        watches.map(|watch| watch.first_jobs.took()).sum()
-    }
-
-    pub(in crate::sampler) async fn read(
-        &mut self,
-        mut context: Context<'_>,
-        queues: &[Queue],
-        samples: &[Sample],
-    ) -> Vec<Followed> {
-        context.is_one_of_many &= !self.reads_whole_past;
-        let mut watches: Vec<Watch> =
-            queues.iter().map(|queue| self.queues.remove(queue.name()).unwrap_or_default()).collect();
-        let now = Instant::now();
-        for (watch, (queue, sample)) in watches.iter_mut().zip(queues.iter().zip(samples.iter())) {
-            let has_arrivals = sample.flow.arrived.current() != Some(&0.0);
-            watch.still.take_if(|counts| has_arrivals || still_counts(queue, sample) != Some(*counts));
-        }
-        let is_due = |watch: &Watch, sample: &Sample| {
-            let rests = context.is_unseen
-                && watch.still.is_some()
-                && watch.activity.is_newer_than(Read::Activity.longest_pause());
-            watch.activity.is_due()
-                && !rests
-                && !context.skips(sample)
-                && !context.is_at_ease(watch, sample)
-        };
-        let due: Vec<bool> =
-            watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
-        let each = watches.iter_mut().zip(queues).zip(samples).zip(&due);
-        let reads = join_all(each.map(|(((watch, queue), sample), is_due)| {
-            Box::pin(watch.observe(context, queue, sample, *is_due))
-        }));
-        let mut all = if due.contains(&true) {
-            let (all, took_ms) =
-                server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
-            let read = kind_of_read(samples);
-            let took = Duration::from_secs_f64(took_ms / 1e3);
-            context.pacer.spend(read, took, now);
-            for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
-                watch.activity.note_time(took);
-                let usual = if context.is_one_of_many { took } else { watch.activity.usual_time() };
-                watch.activity.rest(now, context.pacer.pause(read, usual, now));
-            }
-            all
-        } else {
-            reads.await
-        };
-        // The past has its own pace, so its time mustn't count for that of the activity.
-        let budget = Budget::new(context.audience, context.sampling, context.pacer);
-        let each = watches.iter_mut().zip(queues).zip(samples).zip(&mut all);
-        join_all(each.map(|(((watch, queue), sample), followed)| {
-            Box::pin(watch.read_past(context, &budget, queue, sample, followed, self.reads_whole_past))
-        }))
-        .await;
-        self.queues.extend(queues.iter().map(|queue| queue.name().to_owned()).zip(watches));
-        all
-    }
-}
-
-impl Watch {
-    async fn observe(
-        &mut self,
-        context: Context<'_>,
-        queue: &Queue,
-        sample: &Sample,
-        is_due: bool,
-    ) -> Followed {
-        let mut ways = queue.ways();
-        ways.limits = context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
-        let history = context.histories.get(queue.name());
-        let mut reader = std::mem::take(&mut self.first_jobs);
-        let first_jobs = async {
-            reader.begin_pass();
-            if why_not_now(sample).is_some() || context.skips(sample) {
-                return None;
-            }
-            let ids = history?.estimator.followed_ids();
-            reader.read(context.session, queue, sample, &ids).await
-        };
-        let last_give_up_s = async {
-            let is_counted =
-                sample.counts.given_up.as_ref().is_some_and(|jobs| jobs.exact_value().is_some());
-            let waits = sample.vitals.oldest_ready.current().copied().flatten() >= Some(WAITS_S);
-            if is_counted && !sample.counts.has_earlier(sample.taken_at) || !waits {
-                return Ok(None);
-            }
-            queue.last_give_up_s(context.session).await
-        };
-        let read = async {
-            if is_due {
-                let activity = self.read(context, queue, sample).await;
-                self.activity.keep_value(activity);
-                let is_read = matches!(self.ends, Some(Ok(_)));
-                self.still = still_counts(queue, sample).filter(|_| is_read);
-            } else if context.skips(sample) {
-                self.activity.set_aside();
-                self.ends = Some(Ok(None));
-                self.ends_reader.restart();
-            } else if let Some(plan) = self.plan.value()
-                && let Some(last) = self.activity.value_mut().filter(|last| last.other_states.is_current())
-                && history.is_some_and(|history| history.estimator.wants_other_states())
-            {
-                last.other_states =
-                    optional(queue.other_states(context.session, plan).await, sample.taken_at);
-            }
-        };
-        let (first_jobs, (), last_give_up_s, workers, elsewhere) = join!(
-            Box::pin(first_jobs),
-            read,
-            Box::pin(last_give_up_s),
-            queue.library_workers(context.session),
-            Box::pin(queue.why_elsewhere(context.session))
-        );
-        // Without an answer, the jobs count as work.
-        let last_give_up_s = self.last_give_up_s.keep(last_give_up_s).map_or(None, Option::take);
-        let last = self.activity.value().cloned().unwrap_or_default();
-        let mut missed = last.missed.clone();
-        missed.extend(reader.missed());
-        missed.extend(self.last_give_up_s.missed(Subject::GivenUpJobs));
-        self.first_jobs = reader;
-        Followed {
-            ways,
-            first_jobs,
-            inflow: if last.became_due.is_current() { self.inflow.current().cloned() } else { None },
-            last_give_up_s,
-            shares_ids: queue.profile().only_queue.is_some(),
-            activity: Activity { are_leases_cut: are_leases_cut(sample, context.sampling), missed, ..last },
-            library_workers: optional(workers, sample.taken_at),
-            connected: self.connected.take(),
-            ends: self.ends.take(),
-            may_date_successes: queue.may_date_successes(self.plan.value()),
-            doubtful_states: queue.doubtful_states().to_vec(),
-            elsewhere: match elsewhere.map_err(|e| e.trouble()) {
-                Ok(None) | Err(Trouble::Missing) => None,
-                Ok(Some(why)) => Some(Trouble::Skipped(why)),
-                Err(why) => Some(why),
-            },
-            may_keep_rows: queue.may_keep_rows(),
-            past: None,
-            schedules: None,
-            claims: None,
-        }
+    /// The slower reads of the batch that `began` then have taken the server this long.
+    pub(super) fn rest_after(&mut self, site: Site<'_>, kind: Read, began: Instant, took: Duration) {
+        self.pace.note_time(took);
+        let usual = if site.skips_idle_queues() { took } else { self.pace.usual_time() };
+        self.pace.rest(began, site.pacer.pause(kind, usual, began));
     }
 
     /// The statements go out together, because only those of the first round trip are timed.
-    async fn read(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
-        let (slow_claims, activity) = join!(
-            read_slow_claims(context, queue, sample),
-            Box::pin(self.read_tables(context, queue, sample))
+    pub(super) async fn read(
+        &mut self,
+        site: Site<'_>,
+        target: Target<'_>,
+        read: &mut Observation,
+        is_due: bool,
+    ) {
+        let (queue, found) = (target.queue, &*read);
+        let is_skipped = is_skipped(site, found);
+        if is_skipped {
+            self.set_aside();
+        }
+        let have_rows_left = self.have_rows_left(found) && target.wanted.is_some_and(|it| it.other_states);
+        let (periodic, mut first_jobs) =
+            (std::mem::take(&mut self.periodic), std::mem::take(&mut self.first_jobs));
+        first_jobs.begin_pass();
+        let ids = target.wanted.map_or(&[][..], |wanted| &wanted.followed_ids);
+        let asking = asking(site, queue, found);
+        let of_table = async {
+            if is_due {
+                return Some(self.read_table(site, target, found, &periodic).await);
+            }
+            if have_rows_left && periodic.have_scans_worked() {
+                periodic.run(ReadPace::ScanOfTable, Asking { plan: self.plan.value(), ..asking }).await;
+            }
+            is_skipped.then_some(Ok(None))
+        };
+        let reads_first_jobs = !is_skipped && why_not_now(found).is_none();
+        let (first, ends, _, ()) = join!(
+            Box::pin(only_if(reads_first_jobs, first_jobs.read(site.session, queue, found, ids))),
+            Box::pin(of_table),
+            only_if(is_due, periodic.run(ReadPace::BesideTable, asking)),
+            periodic.run(ReadPace::EveryPass, asking),
         );
-        Activity { slow_claims, ..activity }
+        if is_due {
+            self.pace.keep_value(());
+            self.still = if matches!(ends, Some(Ok(_))) { still_counts(found) } else { None };
+        }
+        (self.periodic, self.first_jobs) = (periodic, first_jobs);
+        (read.first_jobs, read.ends) = (first.flatten(), ends);
+        read.table.may_date_successes = queue.may_date_successes(self.plan.value());
+        self.add_answers(read);
     }
 
-    async fn read_tables(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
-        let Context { session, sampling, .. } = context;
-        let (at, counts) = (sample.taken_at, &sample.counts);
-        let is_foreign = queue.ways().is_foreign;
-        let plan = match why_not_now(sample) {
+    fn add_answers(&mut self, read: &mut Observation) {
+        read.periodic = self.periodic.answers();
+        self.sessions.add_to(read);
+        let activity = &mut read.periodic.activity;
+        activity.missed.extend(self.periodic.missed());
+        match &self.put_off {
+            // Also in a first pass, an unread value would mean that the library has no scheduler.
+            Some(why) if read.ways.mover.is_some() => activity.overdue = Reading::unknown(why.clone()),
+            Some(_) => {}
+            None => activity.missed.extend(self.ends.missed()),
+        }
+        activity.missed.extend(self.first_jobs.missed());
+    }
+
+    /// Nothing waits or runs, so no earlier answer holds.
+    fn set_aside(&mut self) {
+        (self.periodic, self.sessions, self.put_off) = Default::default();
+        self.ends.restart();
+    }
+
+    /// Whether rows have left the counts since those were last whole.
+    fn have_rows_left(&mut self, read: &Observation) -> bool {
+        let counts = &read.jobs.counts;
+        if counts.has_earlier(read.taken_at) {
+            return false;
+        }
+        let failed = counts.failed.exact_value().map_or(0, |jobs| *jobs as i64);
+        let gone = self.inserts.zip(counts.open()).map(|(inserts, open)| inserts - open - failed);
+        std::mem::replace(&mut self.rows_gone, gone).is_some_and(|before| gone > Some(before))
+    }
+
+    /// Returns the ends.
+    async fn read_table(
+        &mut self,
+        site: Site<'_>,
+        target: Target<'_>,
+        read: &Observation,
+        periodic: &PeriodicReads,
+    ) -> Result<Option<Ends>, Trouble> {
+        let (session, queue, now) = (site.session, target.queue, read.taken_at);
+        let is_standby = read.server.is_standby;
+        let plan = match why_not_now(read) {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
         };
-        self.ends = plan.as_ref().err().cloned().map(Err);
-        let plan = match plan {
-            Ok(plan) => plan,
+        self.put_off = plan.as_ref().err().cloned();
+        self.sessions = SessionsReader::default();
+        if let Some(why) = &self.put_off {
+            periodic.put_off(why);
             // Other sessions can be read, however slow the table is.
-            Err(why @ Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
-                let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
-                return Activity { sessions, ..self.put_off(queue, why) };
+            if matches!(why, Trouble::Skipped(_)) && read.ways.is_foreign && !is_standby {
+                self.sessions.read(session, queue, now).await;
             }
-            Err(why) => return self.put_off(queue, why),
-        };
-        let may_have = |count: &Reading<u64>| count.current() != Some(&0);
-        let has_ready = may_have(&counts.ready);
-        let has_blocked = counts.blocked.as_ref().is_some_and(may_have);
-        let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
-        let oldest = oldest_s(sample).unwrap_or(0.0);
-        let has_arrivals = sample.flow.arrived.current().is_some_and(|rate| *rate > 0.0);
-        let needs_sessions = is_foreign
-            && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
-        let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
-        let is_calm = context.is_calm(sample);
-        let reads_other_states = !is_calm || !self.other_states.is_newer_than(CALM_OTHER_STATES_EVERY);
-        let (other_states, ends, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
-            answers::only_if(reads_other_states, queue.other_states(session, &plan)),
-            Box::pin(self.ends_reader.read(session, queue, &plan, sample, context.limits, is_calm)),
-            only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
-            only_if(has_jobs, queue.repeats(session)),
-            only_if(may_be_overdue, queue.overdue(session, &plan)),
-            Box::pin(async { if has_jobs { queue.leader(session).await } else { Ok(None) } }),
-            Box::pin(queue.awaited_poll(session, has_ready)),
-            async {
-                if oldest >= BACKLOG { queue.became_due(session, sampling.cap).await } else { Ok(None) }
-            },
-            async {
-                if needs_sessions { queue.worker_sessions(session).await.map(Some) } else { Ok(None) }
-            },
+        }
+        let plan = plan?;
+        let asking = Asking { plan: Some(&plan), ..asking(site, queue, read) };
+        let has_arrivals = self.has_new_rows || target.wanted.and_then(|it| it.arrival_rate) > Some(0.0);
+        let is_busy = asking.oldest_s >= Some(WAITS_S)
+            || Asking::may_have(&asking.counts.running)
+            || has_arrivals && !site.skips_idle_queues();
+        let needs_sessions = read.ways.is_foreign && is_busy && !is_standby;
+        let (ends, (), _, _) = join!(
+            Box::pin(self.ends.read(session, queue, &plan, read, site.limits, target.is_calm)),
+            periodic.run(ReadPace::OfTable, asking),
+            only_if(
+                !target.is_calm || !periodic.are_scans_fresh(),
+                periodic.run(ReadPace::ScanOfTable, asking)
+            ),
+            only_if(needs_sessions, self.sessions.read(session, queue, now)),
         );
-        let is_overdue = matches!(&overdue, Ok(Some(overdue)) if overdue.longest_s >= WAITS);
-        let sessions = if is_overdue && !needs_sessions {
-            queue.worker_sessions(session).await.map(Some)
-        } else {
-            sessions
-        };
+        if is_standby {
+            self.sessions.leave_to_primary();
+        } else if !needs_sessions && periodic.is_any_job_overdue_by(WAITS_S) {
+            self.sessions.read(session, queue, now).await;
+        }
         if ends.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
             self.plan = Periodic::default();
         }
-        self.ends = Some(ends.map_err(|e| why_unread(&e)));
-        self.inflow = optional(became_due, at);
-        Activity {
-            held_back: optional(self.held_back.keep(held_back).map(Option::take), at),
-            repeats: optional(self.repeats.keep(repeats).map(Option::take), at),
-            overdue: optional(self.overdue.keep(overdue).map(Option::take), at),
-            other_states: match other_states {
-                Some(answer) => optional(self.other_states.keep(answer).map(Option::take), at),
-                None => self.activity.value().map(|last| last.other_states.clone()).unwrap_or_default(),
-            },
-            leader: optional(self.leader.keep(leader).map(Option::take), at),
-            missed: self.missed_parts(),
-            poll: optional(poll, at),
-            became_due: self.inflow.map(|inflow| inflow.all),
-            sessions: match context.is_standby {
-                true => Reading::unknown(standby::only_primary_knows()),
-                false => self.follow(sessions, at),
-            },
-            ..Activity::default()
-        }
+        ends.map_err(|e| why_unread(&e))
     }
 
-    /// The activity of a table that can't be read now. An unread part would mean that the queue doesn't have it, and end
-    /// its alert.
-    fn put_off(&self, queue: &Queue, why: Trouble) -> Activity {
-        fn unless_absent<T>(last: &Reading<T>, why: &Trouble) -> Reading<T> {
-            if last.is_unread() {
-                Reading::default()
-            } else {
-                Reading::unknown(Trouble::Skipped(why.to_string()))
-            }
-        }
-        let mut activity = Activity::default();
-        if let Some(last) = self.activity.value() {
-            activity.held_back = unless_absent(&last.held_back, &why);
-            activity.repeats = unless_absent(&last.repeats, &why);
-            activity.other_states = unless_absent(&last.other_states, &why);
-        }
-        if queue.ways().mover.is_some() {
-            activity.overdue = Reading::unknown(why);
-        }
-        activity
-    }
-
-    fn missed_parts(&self) -> Vec<MissedRead> {
-        let parts = [
-            self.held_back.missed(Subject::HeldBackJobs),
-            self.repeats.missed(Subject::RepeatedJobs),
-            self.overdue.missed(Subject::OverdueJobs),
-            self.other_states.missed(Subject::OtherStates),
-            self.leader.missed(Subject::Leader),
-            self.ends_reader.missed(),
-        ];
-        parts.into_iter().flatten().collect()
-    }
-
-    async fn read_past(
+    pub(super) async fn read_past(
         &mut self,
-        context: Context<'_>,
+        site: Site<'_>,
+        target: Target<'_>,
         budget: &Budget,
-        queue: &Queue,
-        sample: &Sample,
-        followed: &mut Followed,
-        reads_all: bool,
+        read: &mut Observation,
     ) {
-        let Some(plan) = self.plan.value().filter(|_| why_not_now(sample).is_none()) else { return };
-        let history = context.histories.get(queue.name());
+        let Some(plan) = self.plan.value().filter(|_| why_not_now(read).is_none()) else { return };
         let allowance = Allowance {
-            session: context.session,
+            session: site.session,
             budget,
-            is_one_of_many: context.is_one_of_many,
-            reads_all,
-            is_calm: context.is_calm(sample),
-            is_needed: context.expects_successes(sample),
-            do_deaths_count: history.is_some_and(|history| history.estimator.do_deaths_count()),
+            is_brief: site.skips_idle_queues() || site.audience.shared_figures().is_some(),
+            reads_all: site.audience.needs().whole_past,
+            is_calm: target.is_calm,
+            is_needed: site.expects_successes(&read.queue),
+            do_deaths_count: target.wanted.is_some_and(|wanted| wanted.deaths),
+            arrival_rate: target.wanted.and_then(|wanted| wanted.arrival_rate).unwrap_or(0.0),
         };
-        let found = self.past_reader.read(allowance, queue, plan, sample).await;
-        followed.past = found.past;
-        followed.schedules = found.schedules;
-        followed.activity.missed.extend(self.past_reader.missed());
-    }
-
-    fn follow(
-        &mut self,
-        answer: Result<Option<Connected>, Error>,
-        at: DateTime<Utc>,
-    ) -> Reading<WorkerSessions> {
-        if let Ok(Some(connected)) = &answer {
-            self.connected = Some(connected.clone());
-        }
-        optional(answer.map(|connected| Some(connected?.counts)), at)
+        let found = self.past.read(allowance, target.queue, plan, read).await;
+        (read.past, read.schedules) = (found.past, found.schedules);
+        read.periodic.activity.missed.extend(self.past.missed());
     }
 
     async fn plan(&mut self, session: &Session, queue: &Queue) -> Result<ActivityPlan, Error> {
         if self.planned_for.replace(queue.clone()).is_none_or(|planned| !planned.is_copy_of(queue)) {
             self.plan = Periodic::default();
-            self.past_reader.restart();
+            self.past.restart();
         }
         if let Some(plan) = self.plan.value().filter(|_| !self.plan.is_due()) {
             return Ok(plan.clone());
@@ -435,95 +257,53 @@ impl Watch {
             _ => SmallRead::ActivityPlan,
         };
         let plan = self.plan.keep_small(kind, answer)?;
-        self.ends_reader.restart();
+        self.ends.restart();
         Ok(plan.clone())
     }
 }
 
-/// How long the oldest job has waited: 0 if none does, and `None` if that's unknown.
-fn oldest_s(sample: &Sample) -> Option<f64> {
-    sample.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0))
-}
-
-fn may_have_late_jobs(sample: &Sample) -> bool {
-    oldest_s(sample).is_none_or(|seconds| seconds >= SlowClaims::AFTER_S)
-}
-
-fn kind_of_read(samples: &[Sample]) -> Read {
-    if samples.iter().any(may_have_late_jobs) {
-        Read::ActivityWhileLate
-    } else if samples.iter().any(|sample| sample.survey.is_some()) {
-        Read::ActivityBesideSurvey
-    } else {
-        Read::Activity
+fn asking<'a>(site: Site<'a>, queue: &'a Queue, read: &'a Observation) -> Asking<'a> {
+    Asking {
+        session: site.session,
+        queue,
+        plan: None,
+        now: read.taken_at,
+        counts: &read.jobs.counts,
+        oldest_s: read.jobs.oldest_s(),
+        cap: site.setup.sampling.cap,
+        is_standby: read.server.is_standby,
     }
 }
 
-async fn read_slow_claims(context: Context<'_>, queue: &Queue, sample: &Sample) -> Reading<SlowClaims> {
-    // A claim may wait for a job on purpose, but not while one is due.
-    if !may_have_late_jobs(sample) || context.is_standby {
-        return Reading::default();
-    }
-    optional(queue.slow_claims(context.session).await, sample.taken_at)
-}
-
-fn are_leases_cut(sample: &Sample, sampling: &Sampling) -> bool {
-    let listed = sample.leases.current().map_or(0, Vec::len) as u64;
-    let most = sampling.leases.unsigned_abs();
-    sample.counts.running.exact_value().map_or(listed >= most, |jobs| *jobs > most)
-}
-
-/// Skips a read whose answer is known to be empty.
-async fn only_if<T: Default>(
-    is_needed: bool,
-    read: impl Future<Output = Result<Option<T>, Error>>,
-) -> Result<Option<T>, Error> {
-    if is_needed { read.await } else { Ok(Some(T::default())) }
-}
-
-/// A part that the queue doesn't have stays unread.
-fn optional<T>(answer: Result<Option<T>, Error>, at: DateTime<Utc>) -> Reading<T> {
-    match answer {
-        Ok(Some(value)) => Reading::exact(value, at),
-        Ok(None) => Reading::default(),
-        Err(e) => Reading::unknown(why_unread(&e)),
-    }
-}
-
-fn why_unread(error: &Error) -> Trouble {
-    match error.trouble() {
-        Trouble::Missing => {
-            Trouble::NotApplicable("this version of the library doesn't record it".to_owned())
-        }
-        why => why,
-    }
+fn is_skipped(site: Site<'_>, read: &Observation) -> bool {
+    site.skips_idle_queues() && is_idle(read) && !site.expects_successes(&read.queue)
 }
 
 /// Scheduled and failed jobs.
 type StillCounts = [Option<u64>; 2];
 
 /// `None` if jobs wait or run, or if scheduled ones may become overdue without a change in the counts.
-fn still_counts(queue: &Queue, sample: &Sample) -> Option<StillCounts> {
-    let counts = &sample.counts;
-    let moved = queue.ways().mover.is_some().then_some(&counts.scheduled);
+fn still_counts(read: &Observation) -> Option<StillCounts> {
+    let counts = &read.jobs.counts;
+    let moved = read.ways.mover.is_some().then_some(&counts.scheduled);
     let mut active = [&counts.ready, &counts.running].into_iter().chain(&counts.blocked).chain(moved);
     let is_still = active.all(|count| count.current() == Some(&0));
     is_still.then(|| [&counts.scheduled, &counts.failed].map(|count| count.current().copied()))
 }
 
 /// Whether no job has failed, runs, is scheduled or has waited.
-fn is_idle(sample: &Sample) -> bool {
-    let counts = &sample.counts;
+fn is_idle(read: &Observation) -> bool {
+    let counts = &read.jobs.counts;
     let mut others =
         [&counts.scheduled, &counts.running, &counts.failed].into_iter().chain(&counts.blocked);
-    let oldest = sample.vitals.oldest_ready.current().copied().flatten();
+    let oldest = read.jobs.oldest.current().copied().flatten();
     others.all(|count| count.current().is_none_or(|jobs| *jobs == 0)) && oldest.is_none_or(|s| s < 10.0)
 }
 
 /// More statements on a table that's locked, missing or slow would only wait, too.
-fn why_not_now(sample: &Sample) -> Option<Trouble> {
-    if sample.evidence.old_snapshot.current().is_some_and(Option::is_some) {
+fn why_not_now(read: &Observation) -> Option<Trouble> {
+    if read.evidence.old_snapshot.current().is_some_and(Option::is_some) {
         return Some(Trouble::Skipped("not read while dead rows slow down reading".to_owned()));
     }
-    sample.counts.ready.trouble().filter(|why| !why.is_unasked()).cloned()
+    read.jobs.counts.ready.trouble().filter(|why| !why.is_unasked()).cloned()
 }

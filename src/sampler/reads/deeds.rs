@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::fast::Histories;
+use super::memory::Memories;
 use crate::estimate::Release;
 use crate::model::{Deed, OwnDeed};
 use crate::postgres::{Error, Session};
@@ -37,7 +37,7 @@ impl DeedWatch {
         &mut self,
         session: &Session,
         queues: &[Queue],
-        histories: &mut Histories,
+        memories: &mut Memories,
         start: PassStart,
     ) -> Result<(), Error> {
         let Some(new_deeds) = &mut self.new_deeds else { return Ok(()) };
@@ -47,7 +47,7 @@ impl DeedWatch {
             // The two clocks may differ, so only the deed's age counts.
             let age = (Utc::now() - own.ended).max(TimeDelta::zero());
             let ended = start.on_server + start.here.elapsed() - age;
-            let estimator = &mut histories.entry(own.queue.clone()).or_default().estimator;
+            let estimator = &mut memories.entry(own.queue.clone()).or_default().estimator;
             match &own.deed {
                 Deed::Released => {
                     let jobs = look_up(session, &own.job_ids).await?.into_iter().collect();

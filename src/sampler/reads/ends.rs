@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
-use crate::estimate::History;
+use crate::estimate::{History, Observation};
 use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, STOPPED_AFTER_S};
-use crate::model::{Causes, JobState, Limits, MissedRead, Sample, Subject};
+use crate::model::{Causes, JobState, Limits, MissedRead, Subject};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, End, Ends, LISTED_JOBS, Queue, Span};
 use crate::sampler::pacer::{Periodic, SmallRead};
@@ -67,11 +67,11 @@ impl EndsReader {
         session: &Session,
         queue: &Queue,
         plan: &ActivityPlan,
-        sample: &Sample,
+        counted: &Observation,
         limits: &[Limits],
         is_calm: bool,
     ) -> Result<Option<Ends>, Error> {
-        let Some(mut read) = self.read_ends(session, queue, plan, sample, limits, is_calm).await? else {
+        let Some(mut read) = self.read_ends(session, queue, plan, counted, limits, is_calm).await? else {
             return Ok(None);
         };
         if read.span.newer_than_s.is_none() {
@@ -94,19 +94,19 @@ impl EndsReader {
         session: &Session,
         queue: &Queue,
         plan: &ActivityPlan,
-        sample: &Sample,
+        counted: &Observation,
         limits: &[Limits],
         is_calm: bool,
     ) -> Result<Option<Ends>, Error> {
         let began = Instant::now();
-        let counts = &sample.counts;
+        let counts = &counted.jobs.counts;
         let given_up = counts.given_up.as_ref().and_then(|jobs| jobs.exact_value()).unwrap_or(&0);
-        let left_behind = sample.groups.causes.value().map_or(0, Causes::left_behind);
+        let left_behind = counted.jobs.groups.causes.value().map_or(0, Causes::left_behind);
         let failed = counts.failed.exact_value().map(|jobs| jobs.saturating_sub(*given_up));
         let failed = failed.or((left_behind > 0).then_some(left_behind));
         let newer_than_s = self.newest.take().and_then(|last| self.newer_than_s(last, failed));
         let named_types = Limits::named_types(limits, queue.name());
-        let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(sample) };
+        let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(counted) };
         if is_calm
             && !self.needs_depth
             && let Some(span_s) = newer_than_s
@@ -206,10 +206,11 @@ fn failed_lately(read: &Ends) -> usize {
 }
 
 /// Jobs that back off may wait behind many others.
-fn waiting_jobs_to_read(sample: &Sample) -> i64 {
+fn waiting_jobs_to_read(counted: &Observation) -> i64 {
     let mut retrying = 0;
     for state in [JobState::Ready, JobState::Scheduled] {
-        if let Some(by_type) = sample.groups.by_type.get(&state).and_then(|reading| reading.current()) {
+        if let Some(by_type) = counted.jobs.groups.by_type.get(&state).and_then(|reading| reading.current())
+        {
             retrying += by_type.types.iter().map(|of| of.retrying).sum::<u64>();
         }
     }

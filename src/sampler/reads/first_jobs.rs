@@ -6,9 +6,9 @@ use std::time::Duration;
 use chrono::TimeDelta;
 use tokio::join;
 
-use crate::estimate::FirstJobs;
+use crate::estimate::{FirstJobs, Observation};
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
-use crate::model::{MissedRead, Sample, Subject};
+use crate::model::{MissedRead, Subject};
 use crate::postgres::{Error, Session};
 use crate::queue::{FirstInLine, FoundJob, Queue};
 use crate::sampler::pacer::{Periodic, SmallRead};
@@ -46,14 +46,14 @@ impl FirstJobsReader {
         &mut self,
         session: &Session,
         queue: &Queue,
-        sample: &Sample,
+        read: &Observation,
         ids: &[String],
     ) -> Option<FirstJobs> {
         // Any number of paused jobs may come first.
-        if sample.pauses.value().is_some_and(|all| !all.is_empty()) {
+        if read.jobs.pauses.value().is_some_and(|all| !all.is_empty()) {
             return None;
         }
-        let answer = self.follow(session, queue, sample, ids).await;
+        let answer = self.follow(session, queue, read, ids).await;
         self.first.keep(answer).map_or(None, Option::take)
     }
 
@@ -61,7 +61,7 @@ impl FirstJobsReader {
         &mut self,
         session: &Session,
         queue: &Queue,
-        sample: &Sample,
+        read: &Observation,
         ids: &[String],
     ) -> Result<Option<FirstJobs>, Error> {
         if !ids.is_empty() && self.can_find.is_due() {
@@ -74,7 +74,7 @@ impl FirstJobsReader {
                 None => Ok(Some(HashMap::new())),
             }
         };
-        let (first, found) = join!(read_first(session, queue, sample), find);
+        let (first, found) = join!(read_first(session, queue, read), find);
         // Without an answer, the line alone shows what has moved.
         let found = self.followed.keep(found).map_or(None, Option::take);
         let Some(First { line, skips_forgotten }) = first? else { return Ok(None) };
@@ -94,21 +94,21 @@ struct First {
     skips_forgotten: bool,
 }
 
-async fn read_first(session: &Session, queue: &Queue, sample: &Sample) -> Result<Option<First>, Error> {
+async fn read_first(session: &Session, queue: &Queue, read: &Observation) -> Result<Option<First>, Error> {
     let oldest_s = match queue.lacks_due_times() {
         // No index is known to give them, so they're read only where a count is affordable.
-        true => sample.counts.ready.exact_value().map(|jobs| (*jobs > 0).then_some(0.0)),
-        false => sample.vitals.oldest_ready.exact_value().copied(),
+        true => read.jobs.counts.ready.exact_value().map(|jobs| (*jobs > 0).then_some(0.0)),
+        false => read.jobs.oldest.exact_value().copied(),
     };
     let Some(oldest_s) = oldest_s else { return Ok(None) };
     let Some(oldest_s) = oldest_s else { return Ok(Some(First::default())) };
     let waited = TimeDelta::try_seconds((oldest_s + 2.0) as i64);
-    let Some(from) = waited.and_then(|waited| sample.taken_at.checked_sub_signed(waited)) else {
+    let Some(from) = waited.and_then(|waited| read.taken_at.checked_sub_signed(waited)) else {
         return Ok(None);
     };
     let Some(mut line) = queue.first_in_line(session, from, LIMIT).await? else { return Ok(None) };
-    let week_ago = sample.taken_at - FORGOTTEN_AFTER;
-    let can_skip = queue.is_ordered_by_due() || sample.counts.ready.exact_value().is_some();
+    let week_ago = read.taken_at - FORGOTTEN_AFTER;
+    let can_skip = queue.is_ordered_by_due() || read.jobs.counts.ready.exact_value().is_some();
     let skips_forgotten = can_skip && line.jobs.len() > MOST_LEFTOVERS && line.jobs[0].due < week_ago;
     if skips_forgotten {
         let Some(newer) = queue.first_in_line(session, week_ago, LIMIT).await? else { return Ok(None) };

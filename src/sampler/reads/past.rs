@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
-use super::readings::{Audience, Budget};
+use super::readings::Budget;
 use super::schedules::ScheduleReader;
-use crate::estimate::PastRead;
+use crate::estimate::{Observation, PastRead};
 use crate::model::constants::LAST_JOBS;
-use crate::model::{Limited, MissedRead, Reach, Sample, Subject, Trouble};
+use crate::model::{Limited, MissedRead, Reach, Subject, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, PastPart, PastSource, Queue, StoredSchedule};
 use crate::sampler::pacer::{Periodic, Read};
@@ -36,7 +36,8 @@ const PASS_TAKES: Duration = Duration::from_millis(80);
 pub(in crate::sampler) struct Allowance<'a> {
     pub session: &'a Session,
     pub budget: &'a Budget,
-    pub is_one_of_many: bool,
+    /// In a fleet, or among hundreds of queues.
+    pub is_brief: bool,
     /// Whether a person has asked for all finished jobs.
     pub reads_all: bool,
     /// Whether `expect_every` needs an answer.
@@ -44,6 +45,8 @@ pub(in crate::sampler) struct Allowance<'a> {
     /// Whether a type's deaths are near a warning, so that the sums must be right soon.
     pub do_deaths_count: bool,
     pub is_calm: bool,
+    /// Jobs per second, by the sample before.
+    pub arrival_rate: f64,
 }
 
 #[derive(Default)]
@@ -108,35 +111,40 @@ impl PastReader {
         allowance: Allowance<'_>,
         queue: &Queue,
         plan: &ActivityPlan,
-        sample: &Sample,
+        counted: &Observation,
     ) -> Found {
         let is_first_of_watch =
             !std::mem::replace(&mut self.has_had_pass, true) && allowance.budget.is_lasting();
-        let is_brief = allowance.is_one_of_many || allowance.budget.audience() == Audience::Fleet;
-        if (is_first_of_watch || is_brief) && !allowance.is_needed {
+        if (is_first_of_watch || allowance.is_brief) && !allowance.is_needed {
             return Found { past: None, schedules: None };
         }
-        let most_rows = match is_brief {
+        let most_rows = match allowance.is_brief {
             true => ROWS_OF_MANY,
             false if allowance.reads_all => u64::MAX,
             false if allowance.budget.is_lasting() => ROWS_OF_WATCH,
             false => ROWS_OF_LOOK,
         };
-        Box::pin(self.schedules.read_newest(allowance.session, &allowance.budget.pacer, queue, sample))
-            .await;
+        Box::pin(self.schedules.read_newest(
+            allowance.session,
+            &allowance.budget.pacer,
+            queue,
+            counted.taken_at,
+            allowance.arrival_rate,
+        ))
+        .await;
         let began = Instant::now();
-        if !self.is_due(allowance, sample) {
-            let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
+        if !self.is_due(allowance, counted) {
+            let schedules = self.schedules.finish_pass(allowance.session, counted.taken_at).await;
             return Found { past: None, schedules };
         }
         let mut slices = std::mem::take(&mut self.slices);
-        let read = Box::pin(self.go_on(allowance, queue, plan, sample, most_rows, began));
+        let read = Box::pin(self.go_on(allowance, queue, plan, counted, most_rows, began));
         let past = slices.run(&allowance.budget.pacer, Read::Past, read).await.map(Option::take);
         self.slices = slices;
         if let Some(last) = self.last_round.value_mut() {
             last.took += began.elapsed();
         }
-        let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
+        let schedules = self.schedules.finish_pass(allowance.session, counted.taken_at).await;
         Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
     }
 
@@ -150,7 +158,7 @@ impl PastReader {
     }
 
     /// A read of the ends has only the newest rows. It misses an old job that ends, and a retry among many failed jobs.
-    fn is_due(&self, allowance: Allowance<'_>, sample: &Sample) -> bool {
+    fn is_due(&self, allowance: Allowance<'_>, counted: &Observation) -> bool {
         if allowance.reads_all {
             return self.round.is_some() || !self.last_round.has_run();
         }
@@ -158,9 +166,10 @@ impl PastReader {
             return false;
         }
         let (None, Some(last)) = (&self.round, self.last_round.value()) else { return true };
-        let failed = failed_jobs(sample);
+        let failed = failed_jobs(counted);
         let have_many_gone = last.failed_jobs.zip(failed).is_some_and(|(was, is)| was >= is + LAST_JOBS);
-        let is_urgent = have_many_gone || allowance.do_deaths_count && failed != last.failed_jobs;
+        let is_urgent =
+            have_many_gone || allowance.do_deaths_count && failed.is_some() && failed != last.failed_jobs;
         let read = if is_urgent {
             Read::UrgentRecount
         } else if allowance.is_calm && !allowance.is_needed {
@@ -177,7 +186,7 @@ impl PastReader {
         allowance: Allowance<'_>,
         queue: &Queue,
         plan: &ActivityPlan,
-        sample: &Sample,
+        counted: &Observation,
         most_rows: u64,
         began: Instant,
     ) -> Result<Option<PastRead>, Error> {
@@ -186,10 +195,10 @@ impl PastReader {
         if self.round.is_none() {
             let source = Box::pin(queue.past_source(session, plan)).await?;
             self.last_round
-                .keep_value(LastRound { took: Duration::ZERO, failed_jobs: failed_jobs(sample) });
+                .keep_value(LastRound { took: Duration::ZERO, failed_jobs: failed_jobs(counted) });
             self.round = source.map(|source| Round {
                 source,
-                until: sample.taken_at,
+                until: counted.taken_at,
                 slice_rows: SLICE_ROWS / part,
                 has_read_beside: false,
                 reads_all: allowance.reads_all,
@@ -320,9 +329,9 @@ impl Round {
 }
 
 /// Without those that were given up.
-fn failed_jobs(sample: &Sample) -> Option<u64> {
-    let given_up = sample.counts.given_up.as_ref().and_then(|jobs| jobs.value()).unwrap_or(&0);
-    Some(sample.counts.failed.value()?.saturating_sub(*given_up))
+fn failed_jobs(counted: &Observation) -> Option<u64> {
+    let given_up = counted.jobs.counts.given_up.as_ref().and_then(|jobs| jobs.value()).unwrap_or(&0);
+    Some(counted.jobs.counts.failed.value()?.saturating_sub(*given_up))
 }
 
 fn since(seconds: f64) -> Reach {

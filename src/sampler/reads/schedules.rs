@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 
-use crate::model::{Limited, MissedRead, Recurring, RunResult, Sample, Subject, Trouble};
+use crate::model::{Limited, MissedRead, Recurring, RunResult, Subject, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{JobRange, Queue, StoredSchedule, ZONE_AGES, zone_offsets};
 use crate::sampler::pacer::{Pacer, Periodic, Read};
@@ -35,11 +35,11 @@ impl ScheduleReader {
         session: &Session,
         pacer: &Pacer,
         queue: &Queue,
-        sample: &Sample,
+        now: DateTime<Utc>,
+        arrival_rate: f64,
     ) {
-        if let Some(before) = self.sampled_at.replace(sample.taken_at) {
-            self.arrived +=
-                sample.flow.arrived.current().unwrap_or(&0.0) * (sample.taken_at - before).as_seconds_f64();
+        if let Some(before) = self.sampled_at.replace(now) {
+            self.arrived += arrival_rate * (now - before).as_seconds_f64();
         }
         if !self.newest.is_due() {
             return;

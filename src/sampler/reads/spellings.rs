@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::model::{Limits, Sample};
+use crate::model::{JobGroups, Limits, Past};
 use crate::queue::Queue;
 
 /// For each name in a section such as `[limits.oban.mail]`: the spellings that jobs were seen to have.
@@ -27,12 +27,19 @@ pub(in crate::sampler) fn for_queues(limits: &[Limits], queues: &[Queue]) -> Vec
 }
 
 impl Spellings {
-    pub(in crate::sampler) fn note(&mut self, limits: &[Limits], samples: &[Sample]) {
-        for own in limits {
+    /// The finished jobs' types are known only to a sample.
+    pub(in crate::sampler) fn note(
+        &mut self,
+        limits: &[Limits],
+        queue: &str,
+        groups: &JobGroups,
+        past: Option<&Past>,
+    ) {
+        for own in limits.iter().filter(|own| own.is_for_queue(queue)) {
             let Some(section) = Section::of(own) else { continue };
             let lower = section.name.to_lowercase();
             let seen = self.0.entry(section).or_default();
-            for job_type in samples.iter().filter(|it| own.is_for_queue(&it.queue)).flat_map(job_types) {
+            for job_type in job_types(groups, past) {
                 let (queue, kind) = job_type.split_once('/').unwrap_or((job_type, job_type));
                 for name in [job_type, queue, kind] {
                     if name.len() == lower.len() && name.to_lowercase() == lower {
@@ -58,12 +65,12 @@ impl Spellings {
     }
 }
 
-fn job_types(sample: &Sample) -> Vec<&str> {
+fn job_types<'a>(groups: &'a JobGroups, past: Option<&'a Past>) -> Vec<&'a str> {
     let mut all = Vec::new();
-    for by_type in sample.groups.by_type.values().filter_map(|it| it.value()) {
+    for by_type in groups.by_type.values().filter_map(|it| it.value()) {
         all.extend(by_type.types.iter().map(|of| of.job_type.as_str()));
     }
-    if let Some(past) = sample.activity.past.value() {
+    if let Some(past) = past {
         all.extend(past.types.iter().map(|of| of.job_type.as_str()));
     }
     all

@@ -1,9 +1,6 @@
-//! Marks figures that a standby can't provide as unknown, so that they aren't mistaken for healthy values.
-//!
-//! A standby has the rows, subject to replay lag. It doesn't have the primary's notification queue, sessions, locks
-//! and table statistics, and it sees the id sequence only in steps of 32. Manual: "Hot Standby", "CREATE SEQUENCE".
+//! Reads how far a standby is behind, and leaves out the table's statistics, which only the primary has.
 
-use crate::model::{Backlog, Clients, Reading, Sample, Trouble};
+use crate::model::{Backlog, Trouble};
 use crate::postgres::{Fields, Session};
 
 /// Seconds since the last replayed commit, or 0 if everything received is replayed and the standby is connected.
@@ -39,25 +36,6 @@ impl Lag {
             }
         }
     }
-}
-
-pub(in crate::sampler) fn only_primary_knows() -> Trouble {
-    Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned())
-}
-
-pub(in crate::sampler) fn clear_unknown_in_sample(sample: &mut Sample) {
-    sample.vitals.queue_usage = Reading::unknown(only_primary_knows());
-    sample.notify_lock = Reading::unknown(only_primary_knows());
-    sample.evidence.queue_growth = Reading::unknown(only_primary_knows());
-    sample.evidence.locked_rows = Reading::unknown(only_primary_knows());
-    sample.flow.arrived = Reading::unknown(only_primary_knows());
-}
-
-pub(in crate::sampler) fn clear_unknown_in_clients(clients: &mut Clients) {
-    clients.seen_reconnects = Reading::unknown(only_primary_knows());
-    clients.followed = Reading::unknown(only_primary_knows());
-    clients.claims = Reading::unknown(only_primary_knows());
-    clients.limits = Reading::unknown(only_primary_knows());
 }
 
 /// Clears the table's live and dead row counts and its vacuum statistics. Keeps its size.

@@ -1,47 +1,36 @@
 //! Looks for cancelled jobs when work has been missing for longer than the oldest job has waited.
 
-use chrono::{DateTime, Utc};
-
+use super::site::Site;
+use crate::estimate::{CancelledJobs, Lull, Observation};
 use crate::model::constants::{STOPPED_AFTER_S, WAITS_S};
-use crate::model::{Sample, Subject, Unserved};
-use crate::postgres::Session;
+use crate::model::{Subject, Unserved};
 use crate::queue::Queue;
-use crate::sampler::pacer::{Pacer, Periodic, Read};
-
-const LONGEST_SPAN_S: f64 = 86_400.0;
+use crate::sampler::pacer::{Periodic, Read};
 
 #[derive(Default)]
-pub(in crate::sampler) struct UnservedReader(Periodic<Option<Unserved>>);
+pub(super) struct UnservedReader(Periodic<Option<Unserved>>);
 
 impl UnservedReader {
-    pub(in crate::sampler) async fn add_to(
+    /// The `lull` is that of the sample before. A look takes a second sample whenever a job waits.
+    pub(super) async fn read(
         &mut self,
-        sample: &mut Sample,
-        session: &Session,
-        pacer: &Pacer,
+        site: Site<'_>,
         queue: &Queue,
-    ) {
-        let Some(pace) = &sample.activity.pace else { return };
-        let last_resume = sample.activity.resumed.first().map(|resumed| resumed.at);
-        let since = |at: Option<DateTime<Utc>>| {
-            at.map_or(LONGEST_SPAN_S, |at| (sample.taken_at - at).as_seconds_f64().min(LONGEST_SPAN_S))
-        };
-        let span_s = since(pace.only_restarts_since.or(pace.last_progress).max(last_resume));
-        // The cancelled jobs may have been paused.
-        if span_s <= STOPPED_AFTER_S || sample.pauses.value().is_some_and(|all| !all.is_empty()) {
-            return self.0.set_aside();
+        read: &Observation,
+        lull: Option<Lull>,
+    ) -> CancelledJobs {
+        let may_be_hidden = (WAITS_S..STOPPED_AFTER_S).contains(&read.jobs.oldest_s().unwrap_or(0.0));
+        match lull {
+            Some(lull) if may_be_hidden || self.found().is_some() => {
+                if self.0.is_due() {
+                    let (now, is_large) = (read.taken_at, read.jobs.survey.is_some());
+                    let read = queue.unserved(site.session, lull.seconds(now), lull.known_s(now), is_large);
+                    _ = self.0.run(site.pacer, Read::Unserved, Box::pin(read)).await;
+                }
+            }
+            _ => self.0.set_aside(),
         }
-        let oldest_s = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
-        let may_be_hidden = (WAITS_S..STOPPED_AFTER_S).contains(&oldest_s);
-        if !may_be_hidden && self.found().is_none() {
-            return self.0.set_aside();
-        }
-        if self.0.is_due() {
-            let read = queue.unserved(session, span_s, since(pace.known_since), sample.survey.is_some());
-            _ = self.0.run(pacer, Read::Unserved, Box::pin(read)).await;
-        }
-        sample.activity.unserved = self.found();
-        sample.activity.missed.extend(self.0.missed(Subject::CancelledJobs));
+        CancelledJobs { found: self.found(), missed: self.0.missed(Subject::CancelledJobs) }
     }
 
     fn found(&self) -> Option<Unserved> {

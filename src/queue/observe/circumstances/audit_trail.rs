@@ -6,7 +6,7 @@ use tokio_postgres::Row;
 
 use crate::model::{Audited, JobAction};
 use crate::postgres::{Error, Fields, Session, clean_column, column, text_column};
-use crate::queue::observe::progress::activity::whole;
+use crate::queue::observe::columns::whole;
 use crate::queue::shown_id;
 use crate::queue::statement::parameters::{AFTER_ID, LIMIT};
 use crate::queue::statement::{Statement, fill};

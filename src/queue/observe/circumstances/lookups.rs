@@ -1,29 +1,7 @@
-//! Reads single facts from beside the job table.
+//! Reads a single fact from beside the job table.
 
 use crate::postgres::{Error, Fields, Session};
-use crate::queue::Queue;
 use crate::queue::profile::LookupSql;
-use crate::text::clean;
-
-impl Queue {
-    /// The name of the leader, if there is one. `Ok(None)`: the library elects none, or it can't be read here.
-    pub(crate) async fn leader(&self, session: &Session) -> Result<Option<Option<String>>, Error> {
-        let Some(lookup) = &self.inner.library.leader else { return Ok(None) };
-        Ok(Some(look_up(session, lookup).await?.as_deref().map(clean)))
-    }
-
-    /// Why the table doesn't have all jobs. `None` if it does.
-    pub(crate) async fn why_elsewhere(&self, session: &Session) -> Result<Option<String>, Error> {
-        let Some(lookup) = &self.inner.library.elsewhere else { return Ok(None) };
-        Ok(look_up(session, lookup).await?.as_deref().map(clean))
-    }
-
-    /// Seconds since a person last gave up a job. `None` if nothing shows that.
-    pub(crate) async fn last_give_up_s(&self, session: &Session) -> Result<Option<f64>, Error> {
-        let Some(lookup) = &self.inner.library.last_give_up else { return Ok(None) };
-        Ok(look_up(session, lookup).await?.and_then(|seconds| seconds.parse().ok()))
-    }
-}
 
 pub(in crate::queue) async fn look_up(
     session: &Session,

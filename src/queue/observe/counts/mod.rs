@@ -4,7 +4,6 @@ mod causes;
 pub(super) mod first_groups;
 pub(super) mod groups;
 pub(super) mod last_count;
-mod other_states;
 pub(super) mod question;
 pub(super) mod read;
 pub(super) mod subcounts;

@@ -1,12 +1,25 @@
 //! Counts the rows that are in none of the profile's states.
 
-use crate::model::{JobState, OtherState, OtherStates};
+use super::read::{Asking, PeriodicRead, ReadPace};
+use crate::model::{JobState, OtherState, OtherStates, Subject};
 use crate::postgres::{Error, Session, clean_column};
 use crate::queue::Queue;
-use crate::queue::observe::progress::activity::{chosen, whole};
-use crate::queue::observe::progress::activity_plan::{ActivityPlan, ROWS};
+use crate::queue::observe::columns::whole;
+use crate::queue::observe::progress::activity_plan::{ActivityPlan, ROWS, chosen};
 use crate::queue::profile::usual_state;
 use crate::queue::statement::parameters::LIMIT;
+
+pub(super) const READ: PeriodicRead<OtherStates> = PeriodicRead {
+    pace: ReadPace::ScanOfTable,
+    subject: Some(Subject::OtherStates),
+    read: |asking| Box::pin(read(asking)),
+    place: |answers| &mut answers.activity.other_states,
+};
+
+async fn read(asking: Asking<'_>) -> Result<Option<OtherStates>, Error> {
+    let Some(plan) = asking.plan else { return Ok(None) };
+    asking.queue.other_states(asking.session, plan).await
+}
 
 impl Queue {
     /// `None` if the profile doesn't ask for them.

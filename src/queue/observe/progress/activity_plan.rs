@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use tokio::join;
 
-use crate::model::Trouble;
+use crate::model::{ErrorDetails, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::observe::sql::{HeldBackSource, HistorySource, OtherStatesSource};
@@ -30,6 +30,18 @@ pub(crate) struct ActivityPlan {
 }
 
 pub(in crate::queue) type Choice<T> = Result<Option<T>, Trouble>;
+
+/// A statement that has failed when it was planned fails as if it had run.
+pub(in crate::queue::observe) fn chosen<T>(choice: &Choice<T>) -> Result<Option<&T>, Error> {
+    match choice {
+        Ok(source) => Ok(source.as_ref()),
+        Err(Trouble::Failed { sqlstate: Some(code), text }) => {
+            Err(Error::Statement(ErrorDetails::new(Some(code), text)))
+        }
+        Err(Trouble::Failed { sqlstate: None, text }) => Err(Error::Value(text.clone())),
+        Err(why) => Err(Error::unasked(why)),
+    }
+}
 
 impl ActivityPlan {
     /// Whether a kind has no statement because of an error, which may pass.
@@ -112,7 +124,10 @@ impl Queue {
         Ok(last.map_or(Ok(None), Err))
     }
 
-    pub(super) async fn plan_held_back(&self, session: &Session) -> Result<Choice<HeldBackSource>, Error> {
+    pub(in crate::queue::observe) async fn plan_held_back(
+        &self,
+        session: &Session,
+    ) -> Result<Choice<HeldBackSource>, Error> {
         let mut first = None;
         for source in &self.inner.sql.activity.held_back {
             let trial =

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
+use super::activity_plan::chosen;
 use super::id_gaps::IdGaps;
 use crate::model::{Attempts, JobState};
 use crate::postgres::{Error, Session, column, text_column, texts_column};

@@ -1,6 +1,5 @@
-//! How attempts have ended, and which jobs move or can't start.
+//! How attempts have ended, and which jobs move.
 
-pub(super) mod activity;
 pub(super) mod activity_plan;
 pub(super) mod ends;
 pub(super) mod first_jobs;

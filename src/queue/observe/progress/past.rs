@@ -3,8 +3,8 @@
 use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
 
-use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
+use super::activity_plan::chosen;
 use crate::model::{JobState, Limited};
 use crate::postgres::{Error, Session, column, text_column};
 use crate::queue::Queue;

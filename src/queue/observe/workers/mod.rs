@@ -1,7 +1,6 @@
 //! Workers, their sessions and their claims.
 
-pub(super) mod library_workers;
 pub(super) mod own_workers;
-mod slow_claims;
 pub(super) mod step_reader;
 pub(super) mod worker_history;
+pub(super) mod worker_sessions;

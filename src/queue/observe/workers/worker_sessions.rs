@@ -1,15 +1,11 @@
-//! Finds workers that don't report to pgwake: in their library's table of heartbeats, and among the server's sessions.
+//! Finds workers that don't report to pgwake among the server's sessions.
 
-use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::{LibraryWorker, WorkerSessions};
-use crate::postgres::{Error, Param, Session, clean_column, column, fill, raw_text, word_for_table};
+use crate::model::WorkerSessions;
+use crate::postgres::{Error, Param, Session, column, fill, raw_text, word_for_table};
 use crate::queue::Queue;
-use crate::queue::statement::parameters::LIMIT;
-use crate::text::clean;
 
-const MAX_WORKERS: i64 = crate::model::bounds::WORKERS as i64;
 const MAX_PIDS: i32 = 200;
 
 /// The other sessions of the database at one moment.
@@ -27,21 +23,6 @@ pub(crate) struct Connected {
 }
 
 impl Queue {
-    /// `None` if the library has no table of heartbeats. Sorted by name.
-    pub(crate) async fn library_workers(
-        &self,
-        session: &Session,
-    ) -> Result<Option<Vec<LibraryWorker>>, Error> {
-        let Some(sql) = &self.inner.sql.activity.workers else { return Ok(None) };
-        session.doubt(sql.text());
-        let rows = sql.rows(session, &[LIMIT.is(&MAX_WORKERS)]).await?;
-        let mut workers = rows.iter().map(worker).collect::<Result<Vec<_>, _>>()?;
-        // Of several rows with one name, the one that was seen last stays.
-        workers.sort_by(|a, b| a.name.cmp(&b.name));
-        workers.dedup_by(|later, first| later.name == first.name && later.role == first.role);
-        Ok(Some(workers))
-    }
-
     /// The profile's pattern for a worker's statement.
     pub(crate) fn worker_pattern(&self) -> Option<&str> {
         self.inner.library.sessions.as_ref().map(|sessions| sessions.worker.as_str())
@@ -89,20 +70,4 @@ impl Queue {
             active: column(&row, "active_pid")?,
         })
     }
-}
-
-fn worker(row: &Row) -> Result<LibraryWorker, Error> {
-    let queues: Option<Vec<Option<String>>> = column(row, "queues")?;
-    Ok(LibraryWorker {
-        name: clean_column(row, "name")?.unwrap_or_default(),
-        host: clean_column(row, "host")?,
-        pid: column(row, "pid")?,
-        started_at: column(row, "started")?,
-        seen_at: column(row, "seen")?,
-        dead_after_s: column::<Option<f64>>(row, "dead_after")?
-            .filter(|s| s.is_finite())
-            .unwrap_or(f64::MAX),
-        queues: queues.map(|all| all.iter().flatten().map(|name| clean(name)).collect()),
-        role: clean_column(row, "role")?,
-    })
 }

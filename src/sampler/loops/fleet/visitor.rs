@@ -12,7 +12,7 @@ use super::outage::Missed;
 use super::rounds::{Reader, Rounds};
 use super::setup::{Origin, Shared};
 use crate::config::Sampling;
-use crate::model::{FleetEvent, Member, MemberKind, Sample, Trouble, Visit};
+use crate::model::{Cost, FleetEvent, Member, MemberKind, Sample, Trouble, Visit};
 use crate::postgres::{Conninfo, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{BATCH, CatalogStamp, Queue, QueueError};
@@ -20,10 +20,11 @@ use crate::sampler::catalog::follower::Catalog;
 use crate::sampler::catalog::known::limit_passes;
 use crate::sampler::catalog::new_guesses::NewGuesses;
 use crate::sampler::catalog::search::Searcher;
-use crate::sampler::loops::passes::{Extent, Passes, Site};
+use crate::sampler::loops::passes::Passes;
 use crate::sampler::pacer::Pacer;
-use crate::sampler::reads::readings::Audience;
+use crate::sampler::reads::audience::Audience;
 use crate::sampler::reads::server_figures;
+use crate::sampler::reads::site::Site;
 use crate::sampler::setup::Setup;
 
 /// Opening the queues may take this many times as long as reading them.
@@ -32,8 +33,6 @@ const OPENING_EFFORT: u32 = 3;
 const WAITS_S: f64 = 3.0;
 /// When jobs begin to wait, a second look follows after this long, for the findings that need two.
 const SECOND_LOOK: Duration = Duration::from_secs(2);
-/// Leases that are listed of a queue that has thousands.
-const FIRST_LEASES: i64 = 50;
 /// Kinds of queues that the fleet keeps to share their statements.
 const SHARED_KINDS: usize = 256;
 
@@ -125,21 +124,16 @@ impl Reader for Visitor<'_> {
         };
         let known = &catalog.known;
         self.passes.number += 1;
-        let site = Site { session, known, setup: &self.setup, pacer: &self.pacer };
-        let extent = Extent {
-            audience: Audience::Fleet,
-            reads_errors: &|_| false,
-            checks_history: false,
-            first_leases: Some(FIRST_LEASES),
-            is_unseen: true,
-            shared: Some(&figures),
-        };
+        let (setup, audience) = (&self.setup, &Audience::Fleet(figures));
+        let site = Site { session, known, setup, pacer: &self.pacer, audience, limits: &setup.limits };
+        let interval_ms = u64::try_from(setup.sampling.interval.as_millis()).unwrap_or(u64::MAX);
         let mut samples = Vec::new();
-        for batch in known.queues.chunks(BATCH) {
-            samples.extend(self.passes.read_batch(site, batch, extent).await?.samples);
-        }
-        for sample in &mut samples {
-            sample.cost.effective_ms = sample.cost.interval_ms;
+        for queues in known.queues.chunks(BATCH) {
+            let batch = Box::pin(self.passes.observe(site, queues)).await;
+            let pass_ms = batch.as_ref().map_or(0.0, |batch| batch.took_ms);
+            let cost = Cost { pass_ms, interval_ms, effective_ms: interval_ms };
+            samples.extend(self.passes.estimate(site, |_| cost).samples);
+            batch?;
         }
         let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
         if samples.iter().any(is_missing) {

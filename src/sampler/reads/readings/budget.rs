@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::config::Sampling;
 use crate::sampler::pacer::{Pacer, Read};
+use crate::sampler::reads::audience::Audience;
 
 /// The rows that are always worth counting, and the default of the setting `cap`.
 pub(super) const FEW_ROWS: u64 = 10_000;
@@ -20,26 +21,10 @@ const EXPORTER_SLOWNESS: f64 = 2.5;
 /// A fleet reads each database every few seconds anyway, but has many of them.
 const FLEET_PART: f64 = 0.12;
 
-/// Who reads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::sampler) enum Audience {
-    /// A command that prints once, or a program that asks for each sample.
-    #[default]
-    Look,
-    Dashboard,
-    Exporter,
-    Fleet,
-}
-
-impl Audience {
-    pub(in crate::sampler) fn is_lasting(self) -> bool {
-        matches!(self, Self::Dashboard | Self::Exporter)
-    }
-}
-
 #[derive(Clone, Debug)]
 pub(in crate::sampler) struct Budget {
-    pub(super) audience: Audience,
+    is_lasting: bool,
+    pub(super) is_look: bool,
     /// The most work for one queue's exact counts. It follows from the settings, and never from a measured time.
     pub(super) work: u64,
     /// A limit for counts that the user has set.
@@ -57,17 +42,18 @@ pub(in crate::sampler) struct Sharers {
 }
 
 impl Budget {
-    pub(in crate::sampler) fn new(audience: Audience, sampling: &Sampling, pacer: &Pacer) -> Self {
-        let slowness = if audience == Audience::Exporter { EXPORTER_SLOWNESS } else { 1.0 };
+    pub(in crate::sampler) fn new(audience: &Audience, sampling: &Sampling, pacer: &Pacer) -> Self {
+        let slowness = if matches!(audience, Audience::Exporter(_)) { EXPORTER_SLOWNESS } else { 1.0 };
         let usual = Sampling::default();
         let more_time = sampling.probe_timeout.div_duration_f64(usual.probe_timeout);
         let mut work = WORK as f64 * more_time.min(sampling.budget / usual.budget).max(1.0);
-        if audience == Audience::Fleet {
+        if matches!(audience, Audience::Fleet(_)) {
             work *= FLEET_PART;
         }
         let cap = sampling.cap.unsigned_abs();
         Self {
-            audience,
+            is_lasting: audience.is_lasting(),
+            is_look: matches!(audience, Audience::Look(_)),
             work: work as u64,
             cap: (cap != FEW_ROWS).then_some(cap),
             pacer: pacer.slowed_by(slowness),
@@ -80,12 +66,8 @@ impl Budget {
         Self { work: work.max(FEW_ROWS), pacer: self.pacer.shared_by(sharers.slow), ..*self }
     }
 
-    pub(in crate::sampler) fn audience(&self) -> Audience {
-        self.audience
-    }
-
     pub(in crate::sampler) fn is_lasting(&self) -> bool {
-        self.audience.is_lasting()
+        self.is_lasting
     }
 
     /// The pauses after readings. `leading` is the time of those that run with every sample.
@@ -109,9 +91,13 @@ pub(super) struct Pauses {
 
 #[cfg(test)]
 impl Budget {
-    pub(in crate::sampler) fn by_default(audience: Audience) -> Self {
+    pub(in crate::sampler) fn by_default(audience: &Audience) -> Self {
         let sampling = Sampling::default();
         Self::new(audience, &sampling, &Pacer::new(&sampling))
+    }
+
+    pub(in crate::sampler) fn of_dashboard() -> Self {
+        Self::by_default(&Audience::Dashboard { shown: Default::default(), is_shown_alone: false })
     }
 }
 
@@ -119,8 +105,7 @@ impl Budget {
 mod tests {
     use super::*;
 
-    fn share_of_a_core(audience: Audience, leading_ms: u64, resting_ms: u64) -> f64 {
-        let budget = Budget::by_default(audience);
+    fn share_of_a_core(budget: &Budget, leading_ms: u64, resting_ms: u64) -> f64 {
         let (leading, resting) = (Duration::from_millis(leading_ms), Duration::from_millis(resting_ms));
         let pauses = budget.pauses(leading, resting, Instant::now());
         let second = Duration::from_secs(1);
@@ -133,14 +118,15 @@ mod tests {
         for (leading_ms, resting_ms) in
             [(1, 0), (20, 0), (73, 0), (210, 0), (499, 0), (2, 73), (100, 100), (250, 249), (5, 490)]
         {
-            assert!(share_of_a_core(Audience::Dashboard, leading_ms, resting_ms) <= 0.05);
-            assert!(share_of_a_core(Audience::Exporter, leading_ms, resting_ms) <= 0.0221);
+            assert!(share_of_a_core(&Budget::of_dashboard(), leading_ms, resting_ms) <= 0.05);
+            let of_exporter = Budget::by_default(&Audience::Exporter(Default::default()));
+            assert!(share_of_a_core(&of_exporter, leading_ms, resting_ms) <= 0.0221);
         }
     }
 
     #[test]
     fn a_dashboard_pauses_for_30_s_at_most_and_old_failures_do_not_slow_its_samples() {
-        let budget = Budget::by_default(Audience::Dashboard);
+        let budget = Budget::of_dashboard();
         let pause_s = |ms| {
             budget.pauses(Duration::from_millis(ms), Duration::ZERO, Instant::now()).of_samples.as_secs()
         };
@@ -151,7 +137,7 @@ mod tests {
 
     #[test]
     fn slow_queues_share_the_time_and_only_many_large_ones_the_work() {
-        let budget = Budget::by_default(Audience::Dashboard);
+        let budget = Budget::of_dashboard();
         assert_eq!(budget.shared_by(Sharers { slow: 40, large: 2 }).work, 200_000);
         assert_eq!(budget.shared_by(Sharers { slow: 0, large: 24 }).work, 50_000);
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
-use super::budget::{Audience, Budget, CHEAP, FIRST_ROWS};
+use super::budget::{Budget, CHEAP, FIRST_ROWS};
 use super::count::Count;
 use super::method::RETRY_AFTER;
 use super::survey::Spread;
@@ -251,7 +251,7 @@ impl DetailReader {
 
     /// Chooses the rows of the next read, by the work of this one.
     fn adapt(&mut self, cost: &Cost, of: Subject<'_>) {
-        let is_look = of.budget.audience == Audience::Look;
+        let is_look = of.budget.is_look;
         let most_errors = if is_look { ERRORS_OF_LOOK } else { ERRORS_OF_WATCH };
         let mut work = of.budget.work as f64 * WORK_PART;
         if is_look {

@@ -239,7 +239,7 @@ impl Chooser {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sampler::reads::readings::{Audience, Budget};
+    use crate::sampler::reads::readings::Budget;
 
     const TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -262,7 +262,7 @@ mod tests {
         fn new(has_costly_types: bool) -> Self {
             Self {
                 chooser: Chooser::new(has_costly_types),
-                budget: Budget::by_default(Audience::Dashboard),
+                budget: Budget::of_dashboard(),
                 start: Instant::now(),
                 seconds: 0.0,
                 spent_s: 0.0,

@@ -12,7 +12,6 @@ mod budget;
 mod count;
 mod counting;
 mod details;
-mod job_figures;
 mod left_behind;
 mod low_mark;
 mod method;
@@ -23,7 +22,6 @@ mod table_sizes;
 mod totals;
 mod work;
 
-pub(in crate::sampler) use budget::{Audience, Budget, Sharers};
-pub(in crate::sampler) use job_figures::JobFigures;
+pub(in crate::sampler) use budget::{Budget, Sharers};
 pub(in crate::sampler) use of_queue::{Answers, Context, Readings};
 pub(crate) use survey::Surveys;

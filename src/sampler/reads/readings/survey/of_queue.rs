@@ -12,11 +12,11 @@ use super::results::{StateSweeps, Whereabouts};
 use super::shared::Surveys;
 use super::sweep::{Reader, Sweep, Wanted};
 use crate::config::Sampling;
+use crate::estimate::JobFigures;
 use crate::model::{JobState, Quality, Reading, Surveyed};
 use crate::postgres::{Error, Session};
 use crate::queue::{Bucket, Part, Places, Queue};
 use crate::sampler::reads::answers::only_if;
-use crate::sampler::reads::readings::job_figures::JobFigures;
 
 /// `status` and `check` take this many samples.
 const FIRST_LOOK: u32 = 3;

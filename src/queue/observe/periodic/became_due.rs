@@ -1,0 +1,36 @@
+//! Reads how fast a backlog grows.
+
+use super::read::{Asking, Inflow, PeriodicRead, ReadPace};
+use crate::model::Attempts;
+use crate::postgres::{Error, column, text_column};
+use crate::queue::statement::parameters::LIMIT;
+use crate::text::clean;
+
+/// Seconds that the oldest job waits before that's measured. The burst that began the backlog must be outside the span of the rate.
+const BACKLOG_S: f64 = Attempts::RATE_SPAN_S + 0.5;
+
+pub(super) const READ: PeriodicRead<Inflow> = PeriodicRead {
+    pace: ReadPace::OfTable,
+    subject: None,
+    read: |asking| Box::pin(read(asking)),
+    place: |answers| &mut answers.inflow,
+};
+
+/// `None` if more than `cap` jobs have become due.
+async fn read(asking: Asking<'_>) -> Result<Option<Inflow>, Error> {
+    let Asking { session, queue, oldest_s, cap, .. } = asking;
+    if oldest_s < Some(BACKLOG_S) {
+        return Ok(None);
+    }
+    let Some(sql) = &queue.inner.sql.activity.became_due else { return Ok(None) };
+    let mut inflow = Inflow::default();
+    let mut all = 0;
+    for row in sql.rows(session, &[LIMIT.is(&cap)]).await? {
+        let jobs: i64 = column(&row, "jobs")?;
+        all += jobs;
+        let name = clean(&text_column(&row, "queue")?.unwrap_or_default());
+        *inflow.by_named_queue.entry(name).or_default() += jobs as f64 / Attempts::RATE_SPAN_S;
+    }
+    inflow.all = all as f64 / Attempts::RATE_SPAN_S;
+    Ok((all < cap).then_some(inflow))
+}
