@@ -26,7 +26,7 @@ pub fn all() {
     s.workers = Reading::exact(rows, s.taken_at);
     s.sessions = Reading::exact(fixtures::sessions(), s.taken_at);
     fixtures::send(&mut app, END as f64, Message::Sample(Box::new(s.clone())));
-    fixtures::send(&mut app, END as f64, Message::Backlog(Box::new(fixtures::some_backlog(END))));
+    fixtures::send_counts(&mut app, END as f64, fixtures::some_backlog(END));
     update(&mut app, Msg::Resize(200, 60), end());
     let theme = Theme::load("dark").unwrap();
     let take_in = |_| {

@@ -82,7 +82,7 @@ fn second(load: &str, t: u64) -> Vec<Message> {
         out.push(Message::Worker(WorkerEvent::Drained { queue: queue(), reason, jobs: 10 }));
     }
     if t.is_multiple_of(15) {
-        out.push(Message::Backlog(Box::new(fixtures::some_backlog(t))));
+        out.push(Message::Backlog(Box::new(fixtures::some_backlog(t).slow)));
     }
     if t.is_multiple_of(600) {
         let message = "terminating connection due to administrator command".to_owned();

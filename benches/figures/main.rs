@@ -21,6 +21,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod churn;
+#[path = "../../tests/screens/counted.rs"]
+mod counted;
 mod estimated;
 #[allow(dead_code, reason = "the benchmark needs only a few scenes")]
 #[path = "../../tests/screens/fixtures.rs"]

@@ -27,6 +27,20 @@ pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Fail
     Err(explain(error, setup).await)
 }
 
+/// Connects for a command that takes one sample. Falls back on guessed tables.
+pub(super) async fn connect_lister(
+    connect: &Connect,
+    mut setup: sampler::Setup,
+) -> Result<Sampler, Failure> {
+    match connect_sampler(setup.clone()).await {
+        Ok(sampler) => Ok(sampler),
+        Err(failure) => {
+            Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?;
+            Box::pin(connect_sampler(setup)).await
+        }
+    }
+}
+
 /// Connects for a command that reads jobs, and watches nothing. Falls back on guessed tables, which it adds to `setup`.
 pub(super) async fn connect_reader(
     connect: &Connect,

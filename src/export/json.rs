@@ -94,7 +94,9 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
             out["other_states"]["quality"] = json!(Quality::AtLeast);
         }
     }
-    if let (Value::Object(out), Value::Object(more)) = (&mut out, evidence(s, facts.backlog)) {
+    let unread = Backlog::default();
+    let backlog = tracker.queue(&s.queue).and_then(|queue| queue.backlog.as_deref()).unwrap_or(&unread);
+    if let (Value::Object(out), Value::Object(more)) = (&mut out, evidence(s, backlog)) {
         out.extend(more);
     }
     out
@@ -147,7 +149,7 @@ fn problem(row: &Problem, facts: Facts<'_>) -> Value {
 }
 
 /// Possible causes of a stuck queue, and sessions that this role may not see.
-fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
+fn evidence(s: &Sample, b: &Backlog) -> Value {
     let e = &s.evidence;
     json!({
         "notify_commit_lock": reading(&s.notify_lock.map(|lock| notify_lock(lock, s))),
@@ -165,10 +167,10 @@ fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
         "standby_behind_seconds": reading(&e.behind),
         "table_locks": reading(&e.table_locks),
         "locked_rows": reading(&e.locked_rows),
-        "oldest_snapshots": b.map(|b| reading(&b.vacuum_blockers)),
-        "inconsistent_rows": b.map(|b| reading(&b.inconsistent)),
-        "notify_triggers": b.map(|b| reading(&b.triggers)),
-        "table": b.map(|b| reading(&b.table)),
+        "oldest_snapshots": reading(&b.vacuum_blockers),
+        "inconsistent_rows": reading(&b.inconsistent),
+        "notify_triggers": reading(&b.triggers),
+        "table": reading(&b.table),
     })
 }
 

@@ -195,7 +195,7 @@ impl QueueReport<'_> {
         if let Some(past) = self.series.past().and_then(describe_past) {
             let _ = writeln!(out, "- Before: {}", quoted(&past));
         }
-        let causes = facts.backlog.and_then(|backlog| backlog.causes.value());
+        let causes = facts.sample.groups.causes.value();
         // Beside the error of an incident, everyday errors would mislead.
         let has_error =
             self.problems.iter().chain(self.solved.iter().copied()).any(|row| row.summary.error.is_some());

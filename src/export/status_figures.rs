@@ -155,13 +155,13 @@ const HEADS: [&str; 4] = ["ready", "oldest", "running", "failed"];
 
 /// The types with ready, running or failed jobs. Those that have waited longest come first.
 pub(super) fn types(s: &Sample, watch: &Watch) -> String {
-    let Some(backlog) = watch.facts(s).backlog.filter(|_| !s.ways.unrecorded.types) else {
+    if s.groups.is_unread() || s.ways.unrecorded.types {
         return String::new();
-    };
+    }
     let mut by_name: BTreeMap<&str, TypeRow> = BTreeMap::new();
     let mut is_cut = false;
     for (state, column) in [(JobState::Ready, 0), (JobState::Running, 2), (JobState::Failed, 3)] {
-        let Some(found) = backlog.jobs_in(state).value() else { continue };
+        let Some(found) = s.groups.jobs_in(state).value() else { continue };
         is_cut |= found.may_miss_types();
         for of in found.types.iter().filter(|of| of.jobs > of.given_up) {
             let row = by_name.entry(&of.job_type).or_default();

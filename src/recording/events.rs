@@ -112,9 +112,9 @@ impl<'a> Events<'a> {
 
     fn read_line(&mut self) {
         match self.lines.parse_next(|line| self.parser.parse_event(line)) {
-            Some(Some(stamped)) => {
-                self.last = Some((stamped.mono_ms, stamped.wall));
-                self.completion.push(stamped);
+            Some(Some(parsed)) => {
+                self.last = Some((parsed.stamped.mono_ms, parsed.stamped.wall));
+                self.completion.push(parsed);
             }
             Some(None) => {}
             None => {
@@ -124,11 +124,9 @@ impl<'a> Events<'a> {
                     && let Some(damage) = self.damage()
                 {
                     let text = format!("the recording ends here, because the file is damaged: {damage}");
-                    self.completion.push(Stamped {
-                        mono_ms,
-                        wall,
-                        event: Message::Note(Note { warn: true, text }),
-                    });
+                    self.completion.push(
+                        Stamped { mono_ms, wall, event: Message::Note(Note { warn: true, text }) }.into(),
+                    );
                 }
             }
         }

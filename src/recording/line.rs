@@ -53,7 +53,7 @@ pub(super) struct Parser {
 }
 
 impl Parser {
-    pub(super) fn parse_event(&mut self, line: &[u8]) -> Result<Option<Stamped>, String> {
+    pub(super) fn parse_event(&mut self, line: &[u8]) -> Result<Option<older::Parsed>, String> {
         let text = String::from_utf8_lossy(line);
         let mut line: Value = serde_json::from_str(&text).map_err(|e| explain(&e))?;
         if self.cleans && (!text.is_ascii() || text.contains('\\') || text.contains('\u{7f}')) {
@@ -81,7 +81,7 @@ impl Parser {
             }
         };
         self.samples.insert(queue, last);
-        Ok(Some(Stamped { mono_ms, wall, event: Message::Sample(Box::new(sample)) }))
+        Ok(Some(Stamped { mono_ms, wall, event: Message::Sample(Box::new(sample)) }.into()))
     }
 }
 

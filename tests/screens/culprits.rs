@@ -16,7 +16,7 @@ fn scene(change: impl FnOnce(&mut Sample)) -> App {
     let mut s = quiet(END);
     s.workers = Reading::exact(vec![worker_row("alive", END, 1)], s.taken_at);
     change(&mut s);
-    send(&mut app, END as f64, Message::Backlog(Box::new(some_backlog(END))));
+    send_counts(&mut app, END as f64, some_backlog(END));
     send(&mut app, END as f64, Message::Sample(Box::new(s)));
     app
 }
@@ -132,7 +132,7 @@ fn the_late_type_is_selected_and_not_the_largest() {
     });
     let mut backlog = some_backlog(END);
     backlog.ready = looked(END, false, &[("mail.send", 900, Some(1.0)), ("search.index", 3, Some(90.0))]);
-    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(&mut app, END as f64, backlog);
     keys(&mut app, "2");
     assert_eq!(selected(&app), Some("key of search.index"));
 }

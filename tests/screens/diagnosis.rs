@@ -293,7 +293,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         let mut app = connected(setup());
         let mut backlog = no_backlog(END);
         backlog.ready = looked(END, false, &[("mail", 900, Some(edges[0])), ("report", 3, Some(edges[1]))]);
-        send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+        send_counts(&mut app, END as f64, backlog);
         let mut s = quiet(END);
         busy_queue(END, &mut s);
         s.vitals.oldest_ready = Reading::exact(Some(edges[1]), s.taken_at);

@@ -4,6 +4,7 @@ use chrono::TimeDelta;
 use pgwake::model::*;
 use pgwake::tui::state::App;
 
+use super::counted::Counted;
 use super::fixtures::*;
 use super::starts::waiting;
 
@@ -91,9 +92,9 @@ fn story_of_a_hang(old_at: u64) -> Vec<String> {
         sample.flow.done = Reading::exact(0.0, at);
         let mails =
             TypeCount { job_type: "mail".into(), jobs: 3, edge: Some(waited_s), ..TypeCount::default() };
-        let mut backlog = Backlog::empty(&sample.queue, at);
+        let mut backlog = Counted { slow: Backlog::empty(&sample.queue, at), ..Counted::default() };
         backlog.ready = Reading::exact(ByType { types: vec![mails], ..ByType::default() }, at);
-        send(&mut app, second as f64, Message::Backlog(Box::new(backlog)));
+        send_counts(&mut app, second as f64, backlog);
         send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     let screen = super::alerts::text(&app, 59.0, 120, 36);

@@ -8,14 +8,21 @@ use pgwake::model::*;
 use pgwake::text::clean;
 use pgwake::tui::state::{App, Msg, Setup, update};
 
+use super::counted::{Counted, keep_groups};
 use super::estimated::{add_estimates, start_anew};
 pub use super::readings::*;
 
 pub fn send(app: &mut App, seconds: f64, mut event: Message) {
     if let Message::Sample(sample) = &mut event {
         add_estimates(app, sample);
+        keep_groups(app, sample);
     }
     update(app, Msg::Event(Box::new(event)), now_at(seconds));
+}
+
+pub fn send_counts(app: &mut App, seconds: f64, counted: Counted) {
+    counted.put_into_newest_sample(app);
+    send(app, seconds, Message::Backlog(Box::new(counted.slow)));
 }
 
 /// Defines scenes that are slow to build. Each is built once and then cloned.
@@ -69,21 +76,13 @@ pub fn connected(setup: Setup) -> App {
     app
 }
 
-/// A pass of the slow sampler that found no jobs.
-pub fn no_backlog(second: u64) -> Backlog {
+/// No jobs, and a small table.
+pub fn no_backlog(second: u64) -> Counted {
     let at = server_time(second);
     let nothing = || Reading::exact(ByType::default(), at);
-    Backlog {
+    let slow = Backlog {
         queue: "jobs".into(),
         taken_at: at,
-        ready: nothing(),
-        scheduled: nothing(),
-        running: nothing(),
-        failed: nothing(),
-        done: nothing(),
-        cancelled: Reading::default(),
-        blocked: Reading::default(),
-        causes: Reading::exact(Causes::default(), at),
         table: Reading::exact(
             TableFacts {
                 table_bytes: 16_384,
@@ -102,6 +101,17 @@ pub fn no_backlog(second: u64) -> Backlog {
         triggers: Reading::exact(Vec::new(), at),
         pass_ms: 4.2,
         interval_ms: 15_000,
+    };
+    Counted {
+        ready: nothing(),
+        scheduled: nothing(),
+        running: nothing(),
+        failed: nothing(),
+        done: nothing(),
+        cancelled: Reading::default(),
+        blocked: Reading::default(),
+        causes: Reading::exact(Causes::default(), at),
+        slow,
     }
 }
 
@@ -136,8 +146,8 @@ pub fn failure_times(
     if jobs > 0 { vec![times] } else { Vec::new() }
 }
 
-/// A pass of the slow sampler that found jobs in every state.
-pub fn some_backlog(second: u64) -> Backlog {
+/// Jobs in every state.
+pub fn some_backlog(second: u64) -> Counted {
     let mut b = no_backlog(second);
     let at = b.taken_at;
     b.ready = looked(
@@ -206,7 +216,7 @@ pub fn some_backlog(second: u64) -> Backlog {
 }
 
 /// Its running jobs, and the time of its counts, are those of the newest sample, as the sampler has them.
-fn slow(app: &mut App, second: u64, mut backlog: Backlog) {
+fn slow(app: &mut App, second: u64, mut backlog: Counted) {
     if let Some(leases) = app.sample().and_then(|sample| sample.leases.current())
         && let Some(running) = backlog.running.current()
     {
@@ -222,13 +232,13 @@ fn slow(app: &mut App, second: u64, mut backlog: Backlog) {
         (running.seen, running.types) = (types.iter().map(|of| of.jobs).sum(), types);
         backlog.running = backlog.running.map(|_| running);
     }
-    let Backlog { ready, scheduled, running, failed, cancelled, blocked, .. } = &mut backlog;
+    let Counted { ready, scheduled, running, failed, cancelled, blocked, .. } = &mut backlog;
     for jobs in [ready, scheduled, running, failed, cancelled, blocked] {
         if let (Some(counted), Some(sample)) = (jobs.current(), app.sample()) {
             *jobs = Reading::new(counted.clone(), jobs.quality(), sample.taken_at);
         }
     }
-    send(app, second as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(app, second as f64, backlog);
 }
 
 /// The job list of the type `mail.send`.
@@ -475,7 +485,7 @@ pub fn no_privilege() -> App {
         s.cost = Cost { pass_ms: 1.1, interval_ms: 1000, effective_ms: 1000 };
         send(&mut app, t as f64, Message::Sample(Box::new(s)));
     }
-    let mut b = Backlog::empty("jobs", server_time(END - 4));
+    let mut b = Counted { slow: Backlog::empty("jobs", server_time(END - 4)), ..Counted::default() };
     let no = || Reading::unknown(Trouble::NoPrivilege);
     (b.ready, b.scheduled, b.running, b.failed) = (no(), no(), no(), no());
     b.table = Reading::unknown(Trouble::NoPrivilege);

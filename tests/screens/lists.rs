@@ -56,7 +56,7 @@ fn show(app: &mut App, second: u64, sample: Sample) {
     let mut backlog = no_backlog(second);
     backlog.ready = looked(second, false, &counts);
     backlog.running = looked(second, false, &counts);
-    send(app, second as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(app, second as f64, backlog);
     send(app, second as f64, Message::Sample(Box::new(sample)));
 }
 
@@ -237,7 +237,7 @@ fn a_producer_is_no_live_worker_names_are_whole_and_internal_types_come_last() {
     let mut backlog = no_backlog(END);
     backlog.ready = looked(END, false, &[("__pgboss__send-it", 1, Some(0.1)), (long, 1, Some(0.1))]);
     let mut app = empty();
-    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(&mut app, END as f64, backlog);
     send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     assert_eq!(app.types().last().unwrap().job_type, "__pgboss__send-it");
     assert!(!text(&app, SMALL).contains(" api "), "a producer holds no lease");

@@ -6,6 +6,7 @@ mod alerts;
 mod all_queues;
 mod capital_keys;
 mod checklists;
+mod counted;
 mod culprits;
 mod diagnosis;
 #[path = "../support/effort.rs"]

@@ -77,7 +77,7 @@ fn causes_that_differ_only_at_their_end_have_different_rows() {
     };
     let causes = Causes { causes: vec![cause("401"), cause("503")], seen: 10, ..Causes::default() };
     backlog.causes = Reading::exact(causes, backlog.taken_at);
-    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(&mut app, END as f64, backlog);
     keys(&mut app, "2");
     for size in [(60, 18), SMALL, WIDE] {
         assert_shows(&app, size, &["401 ", "503 "]);
@@ -113,7 +113,7 @@ fn a_cause_shows_its_whole_error_at_every_width() {
     let cause = Cause { cause: "KeyError: *".into(), jobs: 5, example, example_id, ..Cause::default() };
     backlog.causes =
         Reading::exact(Causes { causes: vec![cause], seen: 5, ..Causes::default() }, backlog.taken_at);
-    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(&mut app, END as f64, backlog);
     let whole = ["Newest error (job 77)", "│   File \"pay.py\", line 7", "KeyError: 'currency'"];
     keys(&mut app, "f");
     assert_shows(&app, WIDE, &whole);

@@ -6,6 +6,7 @@ use pgwake::model::*;
 use pgwake::tui::state::lists::List;
 use pgwake::tui::state::{App, Msg, update};
 
+use super::counted::Counted;
 use super::fixtures::*;
 use super::view::{assert_shows, keys, rows, text};
 
@@ -21,7 +22,7 @@ fn observe(app: &mut App, second: u64, change: impl FnOnce(&mut Sample)) {
 }
 
 /// The last of these jobs failed `ago` seconds before the end. Another type has an everyday error.
-fn failures(jobs: u64, ago: i64) -> Backlog {
+fn failures(jobs: u64, ago: i64) -> Counted {
     let mut backlog = no_backlog(END);
     let last = backlog.taken_at - TimeDelta::seconds(ago);
     let cause = |cause: &str, job_type: &str, jobs| Cause {
@@ -41,7 +42,7 @@ fn failures(jobs: u64, ago: i64) -> Backlog {
 }
 
 fn count_failed(app: &mut App, jobs: u64, ago: i64) {
-    send(app, END as f64, Message::Backlog(Box::new(failures(jobs, ago))));
+    send_counts(app, END as f64, failures(jobs, ago));
 }
 
 fn end_with(s: &mut Sample, types: &[&str], outcomes: &Outcomes) {
@@ -81,7 +82,7 @@ fn incident(holder: &str, is_dead: bool) -> App {
     let mut app = connected(setup());
     observe(&mut app, END, |s| {
         fail(s, &["charge_card"]);
-        let Backlog { ready, running, failed, causes, .. } = failures(510, 0);
+        let Counted { ready, running, failed, causes, .. } = failures(510, 0);
         let mut retries = looked(END, false, &[("charge_card", 82, None)]);
         retries.current_mut().unwrap().types[0].retrying = 82;
         let by_type = [
@@ -231,7 +232,7 @@ fn backlog_of(types: &[(&str, u64, Option<f64>)]) -> App {
         let mut sample = flowing(second, 2.0, 4.0, types.iter().map(|(_, jobs, _)| jobs).sum());
         sample.vitals.oldest_ready = Reading::exact(Some(90.0), sample.taken_at);
         send(&mut app, second as f64, Message::Wake(pgwake::model::Wake::new("pgwake_work", 1)));
-        send(&mut app, second as f64, Message::Backlog(Box::new(backlog)));
+        send_counts(&mut app, second as f64, backlog);
         send(&mut app, second as f64, Message::Sample(Box::new(sample)));
     }
     app
@@ -319,7 +320,7 @@ fn failing_photos(queue: &str) -> App {
     for (of, queue) in backlog.ready.current_mut().unwrap().types.iter_mut().zip([queue, "default"]) {
         of.named_queue = Some(queue.to_owned());
     }
-    send(&mut app, END as f64, Message::Backlog(Box::new(backlog)));
+    send_counts(&mut app, END as f64, backlog);
     observe(&mut app, END, |s| fail(s, &[&photo]));
     app
 }

@@ -5,7 +5,7 @@ use pgwake::diagnosis::Watch;
 use pgwake::model::{Intent, Link, Message, NotifyLock, QueueFacts, Reading, Sample, Server};
 use pgwake::tui::state::{App, Msg, update};
 
-use super::fixtures::{no_backlog, now_at, press, quiet, send, server, setup};
+use super::fixtures::{no_backlog, now_at, press, quiet, send, send_counts, server, setup};
 
 fn with_queues(names: &[&str]) -> Message {
     let like = server().queues.remove(0);
@@ -29,7 +29,7 @@ fn a_queue_that_is_gone_neither_goes_stale_nor_mutes_the_alerts_of_the_server() 
     send(&mut app, 0.0, Message::Sample(Box::new(quiet(0))));
     send(&mut app, 1.0, with_queues(&["outbox"]));
     // The slow sampler may still deliver its figures.
-    send(&mut app, 1.0, Message::Backlog(Box::new(no_backlog(1))));
+    send_counts(&mut app, 1.0, no_backlog(1));
     for second in 1..40 {
         let mut sample = Sample { queue: "outbox".into(), ..quiet(second) };
         let lock = NotifyLock { holder: Some(7), waiters: 2, ..NotifyLock::default() };

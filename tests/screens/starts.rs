@@ -35,10 +35,10 @@ pub(super) fn verdict(sample: &Sample) -> Diagnosis {
 }
 
 fn verdict_with_types(sample: &Sample, types: Vec<TypeCount>) -> Diagnosis {
-    let mut backlog = Backlog::empty(&sample.queue, sample.taken_at);
-    backlog.ready = Reading::exact(ByType { types, ..ByType::default() }, sample.taken_at);
+    let sample = &mut sample.clone();
+    let ready = Reading::exact(ByType { types, ..ByType::default() }, sample.taken_at);
+    sample.groups.by_type.entry(JobState::Ready).or_insert(ready);
     let mut tracker = Watch::new(Thresholds::default(), 30.0);
-    tracker.set_backlog(backlog);
     tracker.observe(sample, None);
     tracker.diagnose(sample)
 }

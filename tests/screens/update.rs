@@ -102,14 +102,14 @@ fn tab_goes_through_the_lists_of_a_screen() {
 #[test]
 fn the_cursor_stays_on_a_type_that_was_acted_on() {
     let mut app = calm();
-    send(&mut app, END as f64, Message::Backlog(Box::new(some_backlog(END))));
+    send_counts(&mut app, END as f64, some_backlog(END));
     let name = app.types()[0].job_type.clone();
     keys(&mut app, "z");
     press(&mut app, Key::Esc);
     let mut counts = some_backlog(END + 1);
     counts.ready =
         looked(END + 1, false, &[("another", 9_999, Some(900.0)), (name.as_str(), 1, Some(1.0))]);
-    send(&mut app, END as f64 + 1.0, Message::Backlog(Box::new(counts)));
+    send_counts(&mut app, END as f64 + 1.0, counts);
     assert_eq!(app.types()[0].job_type, "another");
     assert_eq!(app.selected_type().unwrap().job_type, name);
 }
@@ -464,7 +464,7 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     let mut shown = setup();
     shown.show_payloads = true;
     let mut app = connected(shown);
-    send(&mut app, 1.0, Message::Backlog(Box::new(some_backlog(1))));
+    send_counts(&mut app, 1.0, some_backlog(1));
     send(&mut app, 1.0, Message::Sample(Box::new(quiet(1))));
     keys(&mut app, "2j");
     press(&mut app, Key::Enter);
@@ -510,7 +510,7 @@ fn an_open_job_list_reloads_with_each_slow_pass() {
     let mut app = busy();
     keys(&mut app, "2j");
     let ask = press(&mut app, Key::Enter);
-    let pass = Msg::Event(Box::new(Message::Backlog(Box::new(some_backlog(END)))));
+    let pass = Msg::Event(Box::new(Message::Backlog(Box::new(some_backlog(END).slow))));
     assert_eq!(update(&mut app, pass.clone(), end()), [], "the first answer is still to come");
     send(&mut app, END as f64, Message::Jobs(Box::new(jobs_of_mail(END))));
     assert_eq!(update(&mut app, pass.clone(), end()), ask);

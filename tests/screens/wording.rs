@@ -14,7 +14,7 @@ const SIZE: (u16, u16) = (120, 36);
 fn only_counts_that_are_stale_say_how_old_they_are() {
     for (seconds, is_stale) in [(2, false), (20, true)] {
         let mut app = connected(setup());
-        send(&mut app, (END - seconds) as f64, Message::Backlog(Box::new(some_backlog(END - seconds))));
+        send_counts(&mut app, (END - seconds) as f64, some_backlog(END - seconds));
         send(
             &mut app,
             (END - seconds) as f64,

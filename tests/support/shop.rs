@@ -6,7 +6,7 @@ use pgwake::model::{Intent, JobDetail, JobList, JobQuery, Message};
 use pgwake::postgres::Session;
 use pgwake::queue::Queue;
 use pgwake::queue::profile::Profile;
-use pgwake::sampler::{Setup, SlowSampler};
+use pgwake::sampler::{Sampler, Setup, SlowSampler};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 use tokio_postgres::Client;
@@ -131,6 +131,12 @@ impl Shop {
     /// A slow sampler for this table.
     pub fn slow(&self) -> SlowSampler {
         slow(self.db.conninfo(), profile_of(&self.profile))
+    }
+
+    /// The jobs by type, as one sample has them.
+    pub async fn groups(&self) -> pgwake::model::JobGroups {
+        let setup = Setup { profiles: vec![profile_of(&self.profile)], ..patient(self.db.conninfo()) };
+        Sampler::connect(setup).await.unwrap().sample().await.unwrap().remove(0).groups
     }
 
     /// The list of all jobs, as the dashboard gets it.

@@ -4,9 +4,7 @@ use std::time::Instant;
 
 use clap::Args;
 
-use crate::cli::{
-    Connect, Failure, Options, Outcome, connect_sampler, first_contact, print, print_warnings,
-};
+use crate::cli::{Connect, Failure, Options, Outcome, connect_lister, print, print_warnings};
 use crate::export;
 use crate::model::{Quality, RowLocks, Sample};
 use crate::queue::SECOND_LOOK;
@@ -26,13 +24,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome 
     setup.sampling.be_patient();
     setup.is_for_list = true;
     let limit = setup.sampling.leases.unsigned_abs();
-    let mut sampler = match connect_sampler(setup.clone()).await {
-        Ok(sampler) => sampler,
-        Err(failure) => {
-            Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?;
-            Box::pin(connect_sampler(setup)).await?
-        }
-    };
+    let mut sampler = Box::pin(connect_lister(connect, setup)).await?;
     sampler.read_only_leases();
     let mut samples = sampler.sample().await?;
     let has_expired = |sample: &&Sample| sample.counts.expired.current().is_some_and(|leases| *leases > 0);

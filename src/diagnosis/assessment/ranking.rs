@@ -171,7 +171,7 @@ mod tests {
         let limits = Thresholds::default();
         for (oldest_s, level) in [(25.0, Level::Ok), (100.0, Level::Warn), (3600.0, Level::Critical)] {
             let sample = with_slow_claim(oldest_s);
-            let facts = Facts::new(&sample, None, &limits, 30.0);
+            let facts = Facts::new(&sample, &limits, 30.0);
             let found = rank(&Verdicts::new(facts), &QueueAlerts::default(), |_| true);
             let (first, judged) = &found[0];
             assert_eq!((first.name, first.level_for(judged)), ("claim-slow", level), "after {oldest_s} s");

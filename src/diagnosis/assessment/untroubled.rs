@@ -14,7 +14,7 @@ use crate::model::{Roster, Sample};
 /// Whether the sample alone shows that no job waits, that the evidence for health is there, and that no finding is near.
 pub(crate) fn is_untroubled(sample: &Sample, limits: &Thresholds) -> bool {
     let memo = Memo::with(Arc::new(Roster::of(sample)));
-    let facts = Facts { memo: Some(&memo), ..Facts::new(sample, None, limits, 0.0) };
+    let facts = Facts { memo: Some(&memo), ..Facts::new(sample, limits, 0.0) };
     if facts.blind_spot().is_some() || facts.waits().longest_s >= WAITS_S {
         return false;
     }

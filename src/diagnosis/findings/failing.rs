@@ -150,8 +150,7 @@ fn would_pause_help(facts: Facts<'_>, of: &Failures<'_>) -> bool {
 
 /// A library that has queues pauses a whole one.
 fn shares_pause_with_healthy_type(facts: Facts<'_>, job_type: &str) -> bool {
-    let Some(backlog) = facts.backlog else { return false };
-    let groups = JobState::ALL.into_iter().filter_map(|state| backlog.jobs_in(state).value());
+    let groups = JobState::ALL.into_iter().filter_map(|state| facts.sample.groups.jobs_in(state).value());
     let own = groups.flat_map(|group| &group.types).filter(|of| of.job_type == job_type);
     let Some(queue) = own.filter_map(|of| of.named_queue.as_ref()).next() else { return false };
     let is_healthy = |name: &str| facts.failures_of(Some(name)).is_none_or(|of| !of.does_none_succeed);

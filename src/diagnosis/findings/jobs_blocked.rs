@@ -152,14 +152,16 @@ fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
 /// The key may move, but too slowly.
 fn is_very_late(facts: Facts<'_>, group: &Blocked) -> bool {
     group.waited_s > wait_limit_s(facts, group) * VERY_LATE
-        && (facts.backlog.is_some() || !facts.has_type_limits())
+        && (!facts.sample.groups.is_unread() || !facts.has_type_limits())
 }
 
 /// The jobs behind a key may be of any type that has blocked ones.
 fn wait_limit_s(facts: Facts<'_>, group: &Blocked) -> f64 {
     let counted = facts
-        .backlog
-        .and_then(|backlog| if group.are_ready { backlog.ready.value() } else { backlog.blocked.value() });
+        .sample
+        .groups
+        .jobs_in(if group.are_ready { JobState::Ready } else { JobState::Blocked })
+        .value();
     let limits = counted.iter().flat_map(|all| &all.types).map(|of| facts.wait_limit(Some(&of.job_type)));
     limits.max_by(f64::total_cmp).unwrap_or(facts.wait_limit(None))
 }

@@ -250,7 +250,7 @@ mod tests {
 
     fn verdict(name: &str, sample: &Sample) -> Verdict {
         let limits = Thresholds::default();
-        find(name).unwrap().1.judge(Facts::new(sample, None, &limits, 30.0)).verdict
+        find(name).unwrap().1.judge(Facts::new(sample, &limits, 30.0)).verdict
     }
 
     #[test]

@@ -30,7 +30,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !sample.counts.ready.is_current() {
         return Judged::unread(&sample.counts.ready);
     }
-    let has_types = facts.backlog.is_some_and(|backlog| backlog.ready.is_current());
+    let has_types = facts.sample.groups.ready().is_current();
     if sample.counts.paused.is_some() && !has_types {
         return Judged::skipped("the paused jobs weren't read");
     }
@@ -52,9 +52,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 /// The paused types with a job that has been due for a day. The longest wait comes first.
 fn late_types(facts: Facts<'_>) -> Vec<&TypeCount> {
     let mut types = Vec::new();
-    for of in
-        facts.backlog.and_then(|backlog| backlog.ready.current()).into_iter().flat_map(|ready| &ready.types)
-    {
+    for of in facts.sample.groups.ready().current().into_iter().flat_map(|ready| &ready.types) {
         if of.edge >= Some(DAY_S) && facts.pauses().iter().any(|pause| pause.covers(&of.job_type)) {
             types.push(of);
         }

@@ -31,11 +31,12 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let Some(backlog) = facts.backlog else {
+    let groups = &facts.sample.groups;
+    if groups.is_unread() {
         return Judged::not_applicable("jobs by type are read less often");
-    };
-    if !backlog.ready.is_current() {
-        return Judged::unread(&backlog.ready);
+    }
+    if !groups.ready().is_current() {
+        return Judged::unread(groups.ready());
     }
     for (place, cause) in facts.causes().iter().enumerate() {
         let judged = match &cause.blame {

@@ -218,7 +218,7 @@ mod tests {
         sample.counts.running = Reading::exact(400, at);
         sample.holders = Reading::exact(vec![Holder { held: 400, expired: 400, ..Holder::default() }], at);
         sample.counts.expired = Reading::exact(400, at);
-        let stuck = abandoned_jobs(Facts::new(&sample, None, &Thresholds::default(), 30.0)).unwrap();
+        let stuck = abandoned_jobs(Facts::new(&sample, &Thresholds::default(), 30.0)).unwrap();
         assert_eq!((stuck.jobs, stuck.to_match().ids), (400, None));
     }
 }

@@ -65,7 +65,7 @@ pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
         named_queues.iter().chain([&table]).any(|it| it.owed_for_s > Some(facts.shortest_patience(None)))
             || waits.all.iter().any(Wait::is_late);
     let is_any_late = table.waits.iter().any(Wait::is_late);
-    let ready = facts.backlog.and_then(|backlog| backlog.ready.current());
+    let ready = facts.sample.groups.ready().current();
     Records {
         types: of_types(facts, &waits, &long_runs),
         why_unread: why_unread.filter(|_| is_any_late),

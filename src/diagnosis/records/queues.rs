@@ -35,7 +35,7 @@ impl<'a> Queues<'a> {
     pub(super) fn find(facts: Facts<'a>) -> Self {
         let served = facts.sample.ways.workers_serve;
         let mut all: BTreeMap<&str, Waiting<'_>> = BTreeMap::new();
-        let read_at = facts.backlog.and_then(|backlog| backlog.ready.current().and(backlog.ready.at()));
+        let read_at = facts.sample.groups.ready().current().and(facts.sample.groups.ready().at());
         if !served.is_table() && read_at.is_none_or(|at| facts.ago_s(at) > TYPES_ARE_OLD_S) {
             let why_unread = Some("the waiting jobs of each named queue weren't read lately".to_owned());
             return Self { served: Served::Table, why_unread, all };
@@ -43,7 +43,7 @@ impl<'a> Queues<'a> {
         for of in facts.ready_types() {
             all.entry(of.served_as(served).unwrap_or("")).or_default().types.push(of);
         }
-        if let Some(ready) = facts.backlog.and_then(|backlog| backlog.ready.current()) {
+        if let Some(ready) = facts.sample.groups.ready().current() {
             for (name, queue) in &mut all {
                 queue.left_out = ready.left_out_of(served, name);
             }

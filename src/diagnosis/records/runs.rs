@@ -47,7 +47,7 @@ pub(super) fn find<'a>(facts: Facts<'a>, judge: &mut LeaseJudge<'a>) -> Vec<Runs
     }
     // Of many leases only the first are listed.
     if !facts.sample.has_all_leases() || facts.sample.activity.are_leases_cut {
-        for of in facts.backlog.and_then(|it| it.running.current()).into_iter().flat_map(|it| &it.types) {
+        for of in facts.sample.groups.running().current().into_iter().flat_map(|it| &it.types) {
             all.entry(&of.job_type).or_insert_with(|| of_type(facts, &of.job_type)).leases = of.jobs;
         }
     }

@@ -61,7 +61,7 @@ pub(super) fn owe_for_leases<'a>(
 /// a run counts as long. A library's is slower, and its jobs may count their snoozes as attempts.
 fn comes_back_at_once(facts: Facts<'_>, lease: &Lease) -> bool {
     let has_many_attempts = lease.attempts.is_some_and(|runs| runs >= Repeater::ATTEMPTS);
-    let Some(scheduled) = facts.backlog.and_then(|backlog| backlog.scheduled.current()) else {
+    let Some(scheduled) = facts.sample.groups.scheduled().current() else {
         return false;
     };
     let may_back_off =

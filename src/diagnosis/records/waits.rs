@@ -45,7 +45,7 @@ fn of_types(facts: Facts<'_>) -> Waits {
         return waits;
     }
     let first_s = first_in_line_s(facts);
-    let read_ago_s = facts.backlog.map_or(0.0, |backlog| facts.ago_s(backlog.taken_at).max(0.0));
+    let read_ago_s = facts.ago_s(facts.sample.types_read_at()).max(0.0);
     let has_leftovers = !facts.leftover_jobs().is_empty();
     let mut is_first_found = false;
     let mut all_hidden = Vec::new();
@@ -121,7 +121,7 @@ impl Waits {
     fn add(&mut self, facts: Facts<'_>, of: &TypeCount, queue: &Waiting<'_>, seconds: f64) {
         let limit_s = facts.wait_limit(Some(&of.job_type));
         let seconds = since_resume_s(facts, &of.job_type, seconds);
-        let ready = facts.backlog.and_then(|backlog| backlog.ready.value());
+        let ready = facts.sample.groups.ready().value();
         self.all.push(Wait {
             job_type: Some(of.job_type.clone()),
             count: Some(of.clone()),

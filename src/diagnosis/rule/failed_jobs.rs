@@ -119,7 +119,7 @@ pub(in crate::diagnosis) fn with_damage(
         row.evidence +=
             &format!(" · {} had this error before", failed.quality.counted(failed.older, "older job"));
     }
-    let scheduled = facts.backlog.and_then(|backlog| backlog.scheduled.value());
+    let scheduled = facts.sample.groups.scheduled().value();
     let backs_off =
         |of: &TypeCount| of.retrying > of.at_limit && job_type.is_none_or(|name| of.job_type == name);
     if failed.jobs > 0 || !scheduled.is_some_and(|all| all.types.iter().any(backs_off)) {
@@ -143,7 +143,7 @@ fn failed_since(facts: Facts<'_>, row: &Summary, since: Since) -> Failed {
     if start.is_none() {
         failed.jobs = counted.jobs;
     }
-    let Some(all) = facts.backlog.and_then(|backlog| backlog.causes.value()) else { return failed };
+    let Some(all) = facts.sample.groups.causes.value() else { return failed };
     if all.more && failed.quality == Quality::Exact {
         failed.quality = Quality::Estimate;
     }
@@ -166,7 +166,7 @@ fn of_subject(facts: Facts<'_>, subject: &str) -> JobMatch {
 }
 
 fn causes(facts: Facts<'_>) -> &[Cause] {
-    facts.backlog.and_then(|backlog| backlog.causes.value()).map_or(&[], |all| &all.causes)
+    facts.sample.groups.causes.value().map_or(&[], |all| &all.causes)
 }
 
 fn may_have_type(cause: &Cause, job_type: &str) -> bool {
@@ -179,12 +179,12 @@ pub(in crate::diagnosis) fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
 }
 
 fn failed_type<'a>(facts: Facts<'a>, job_type: &str) -> Option<&'a TypeCount> {
-    facts.backlog?.failed.value()?.types.iter().find(|of| of.job_type == job_type)
+    facts.sample.groups.failed().value()?.types.iter().find(|of| of.job_type == job_type)
 }
 
 /// All failed jobs of a type, without those that were given up. An empty name stands for all types.
 fn counted_failures(facts: Facts<'_>, job_type: &str) -> Counted {
-    let by_type = facts.backlog.and_then(|backlog| backlog.failed.value());
+    let by_type = facts.sample.groups.failed().value();
     if job_type.is_empty() {
         let all = &facts.sample.counts.failed;
         let given_up =
@@ -206,7 +206,7 @@ fn counted_failures(facts: Facts<'_>, job_type: &str) -> Counted {
 pub(in crate::diagnosis) fn left_behind(facts: Facts<'_>, known: &[Spell]) -> Vec<Spell> {
     let (over, open): (Vec<&Spell>, Vec<&Spell>) = known.iter().partition(|spell| spell.until.is_some());
     let mut rows = Vec::new();
-    if let Some(all) = facts.backlog.and_then(|backlog| backlog.causes.value()) {
+    if let Some(all) = facts.sample.groups.causes.value() {
         for cause in
             all.causes.iter().filter(|cause| cause.jobs > 0 && !cause.cause.is_empty() && !cause.given_up)
         {

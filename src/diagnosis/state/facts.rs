@@ -4,8 +4,8 @@ use super::memo::Memo;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
-    Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
-    Trouble, WorkerRow,
+    Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock, Trouble,
+    WorkerRow,
 };
 use crate::text::{age, ago, rate};
 
@@ -13,8 +13,6 @@ use crate::text::{age, ago, rate};
 #[derive(Clone, Copy, Debug)]
 pub struct Facts<'a> {
     pub sample: &'a Sample,
-    /// Figures that are read less often, if they are known yet.
-    pub backlog: Option<&'a Backlog>,
     pub limits: &'a Thresholds,
     /// The fallback interval of the workers, in seconds. A lease may stay expired that long.
     pub fallback_s: f64,
@@ -23,28 +21,14 @@ pub struct Facts<'a> {
     /// `None` if pgwake doesn't listen.
     pub heard: Option<Heard>,
     pub trend: Trend,
-    /// What's already known about this sample and backlog.
+    /// What's already known about this sample.
     pub memo: Option<&'a Memo>,
 }
 
 impl<'a> Facts<'a> {
     /// Facts for a sample that has just arrived.
-    pub fn new(
-        sample: &'a Sample,
-        backlog: Option<&'a Backlog>,
-        limits: &'a Thresholds,
-        fallback_s: f64,
-    ) -> Self {
-        Self {
-            sample,
-            backlog,
-            limits,
-            fallback_s,
-            age_s: 0.0,
-            heard: None,
-            trend: Trend::default(),
-            memo: None,
-        }
+    pub fn new(sample: &'a Sample, limits: &'a Thresholds, fallback_s: f64) -> Self {
+        Self { sample, limits, fallback_s, age_s: 0.0, heard: None, trend: Trend::default(), memo: None }
     }
 
     /// Seconds without a new sample before the figures count as stale. Grows with the sampling interval.

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use super::memo::Memo;
-use crate::model::{Backlog, Reading, Sample};
+use crate::model::{JobState, Reading, Sample};
 
 /// Calls `judge` without the jobs of the types for which `finding` is ignored, so that they hide no other type.
 pub(in crate::diagnosis) fn without_ignored<T>(
@@ -16,20 +16,18 @@ pub(in crate::diagnosis) fn without_ignored<T>(
     }
     let counts = |job_type: &str| !ways.ignores_type(finding, job_type);
     let mut sample = facts.sample.clone();
-    let mut backlog = facts.backlog.cloned();
-    if let Some(backlog) = &mut backlog {
-        keep_ready(&mut sample, backlog, &counts);
-    }
+    keep_ready(&mut sample, &counts);
     keep_running(&mut sample, &counts);
     keep_failures(&mut sample, &counts);
     sample.ways.limits.retain(|own| own.job_type.as_deref().is_none_or(counts));
     let mut memo = Memo::with(facts.roster());
     memo.earlier_causes = facts.memo.map(|memo| memo.earlier_causes.clone()).unwrap_or_default();
-    judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: Some(&memo), ..facts })
+    judge(Facts { sample: &sample, memo: Some(&memo), ..facts })
 }
 
-fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) -> bool) {
-    let since_s = (sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
+fn keep_ready(sample: &mut Sample, counts: &dyn Fn(&str) -> bool) {
+    let (read_at, groups) = (sample.types_read_at(), &mut sample.groups);
+    let since_s = (sample.taken_at - read_at).as_seconds_f64().max(0.0);
     let only_ignored = |of: Option<&crate::model::ByType>| {
         of.is_some_and(|of| {
             !of.more
@@ -38,18 +36,22 @@ fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) 
                 && of.types.iter().all(|it| !counts(&it.job_type))
         })
     };
-    if only_ignored(backlog.scheduled.current()) {
+    if only_ignored(groups.scheduled().current()) {
         sample.activity.overdue = sample.activity.overdue.map(|_| Default::default());
     }
     if let Some(held) = sample.activity.held_back.current_mut() {
         held.blocked.retain(|group| {
-            !only_ignored(if group.are_ready { backlog.ready.current() } else { backlog.blocked.current() })
+            !only_ignored(
+                groups.jobs_in(if group.are_ready { JobState::Ready } else { JobState::Blocked }).current(),
+            )
         });
-        if only_ignored(backlog.ready.current()) {
+        if only_ignored(groups.ready().current()) {
             held.unclaimable.clear();
         }
     }
-    let Some(ready) = backlog.ready.current_mut() else { return };
+    let Some(ready) = groups.by_type.get_mut(&JobState::Ready).and_then(Reading::current_mut) else {
+        return;
+    };
     let ignored: u64 = ready.types.iter().filter(|of| !counts(&of.job_type)).map(|of| of.jobs).sum();
     if ignored == 0 {
         return;
@@ -73,7 +75,7 @@ fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) 
         sample.vitals.oldest_ready = Reading::at_least(*seconds, sample.taken_at);
     }
     if let Some(line) = &mut sample.activity.line {
-        line.overtaken.retain(|job| Some((backlog.taken_at - job.due).as_seconds_f64() - 1.0) <= oldest_s);
+        line.overtaken.retain(|job| Some((read_at - job.due).as_seconds_f64() - 1.0) <= oldest_s);
         line.others_s = line.others_s.zip(oldest_s).map(|(all, own)| all.min(own + since_s));
     }
 }

@@ -29,7 +29,7 @@ impl<'a> Facts<'a> {
 
     /// The types that have ready jobs and aren't paused.
     pub(in crate::diagnosis) fn ready_types(&self) -> impl Iterator<Item = &'a TypeCount> {
-        let (ready, pauses) = (self.backlog.and_then(|backlog| backlog.ready.current()), self.pauses());
+        let (ready, pauses) = (self.sample.groups.ready().current(), self.pauses());
         let types = ready.into_iter().flat_map(|ready| &ready.types);
         types.filter(move |of| !pauses.iter().any(|pause| pause.covers(&of.job_type)))
     }
@@ -74,7 +74,7 @@ fn wait_limits(facts: Facts<'_>) -> impl Iterator<Item = f64> {
 
 /// Whether only some of the ready jobs were read for their types.
 fn are_ready_types_sampled(facts: Facts<'_>) -> bool {
-    let ready = facts.backlog.and_then(|backlog| backlog.ready.current());
+    let ready = facts.sample.groups.ready().current();
     ready.is_some_and(ByType::is_sampled)
 }
 

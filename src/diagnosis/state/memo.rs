@@ -8,24 +8,21 @@ use super::series::{Heard, Trend};
 use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::harm::Harms;
 use crate::diagnosis::records::record::{Records, Waits};
-use crate::model::{Backlog, Roster, Sample};
+use crate::model::{Roster, Sample};
 
-/// Tells whether a queue's data is still the same. It keeps the data's address from being used again.
+/// Tells whether a queue's sample is still the same. It keeps the sample's address from being used again.
 #[derive(Clone, Debug, Default)]
-pub(in crate::diagnosis) struct Data {
-    sample: Weak<Sample>,
-    backlog: Weak<Backlog>,
-}
+pub(in crate::diagnosis) struct Data(Weak<Sample>);
 
 impl Data {
-    pub(in crate::diagnosis) fn of(sample: &Arc<Sample>, backlog: Option<&Arc<Backlog>>) -> Self {
-        Self { sample: Arc::downgrade(sample), backlog: backlog.map(Arc::downgrade).unwrap_or_default() }
+    pub(in crate::diagnosis) fn of(sample: &Arc<Sample>) -> Self {
+        Self(Arc::downgrade(sample))
     }
 }
 
 impl PartialEq for Data {
     fn eq(&self, other: &Self) -> bool {
-        self.sample.ptr_eq(&other.sample) && self.backlog.ptr_eq(&other.backlog)
+        self.0.ptr_eq(&other.0)
     }
 }
 

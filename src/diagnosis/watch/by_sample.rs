@@ -27,7 +27,7 @@ impl Watch {
         let rules = &self.rules;
         match self.queue(&sample.queue) {
             Some(queue) => queue.facts_of(sample, &rules.limits, rules.fallback_s, self.moment(queue)),
-            None => Facts::new(sample, None, &rules.limits, rules.fallback_s),
+            None => Facts::new(sample, &rules.limits, rules.fallback_s),
         }
     }
 

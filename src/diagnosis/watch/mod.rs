@@ -73,7 +73,7 @@ impl<V: Default> Watch<V> {
             Message::Listen(listen) => self.add_listen(listen, mono),
             Message::Wake(wake) => self.add_wake(&wake),
             Message::Sample(sample) => drop(self.add_sample(sample.into(), mono)),
-            Message::Backlog(backlog) => self.add_backlog(*backlog, mono),
+            Message::Backlog(backlog) => self.set_backlog(*backlog),
             Message::LastHour(hour) => self.add_last_hour(*hour, mono),
             _ => {}
         }
@@ -157,10 +157,9 @@ impl<V: Default> Watch<V> {
         queue.add_sample(sample, heard, &self.rules, mono)
     }
 
-    pub(crate) fn add_backlog(&mut self, backlog: Backlog, mono: Duration) {
+    pub fn set_backlog(&mut self, backlog: Backlog) {
         let queue = self.queue_or_insert(&backlog.queue);
-        queue.backlog = Some((Arc::new(backlog), mono));
-        queue.take_groups();
+        queue.backlog = Some(Arc::new(backlog));
     }
 
     pub(crate) fn add_last_hour(&mut self, hour: LastHour, mono: Duration) {

@@ -38,8 +38,8 @@ pub struct QueueWatch<V = ()> {
     pub name: String,
     /// The newest sample and when it arrived (monotonic).
     pub sample: Option<(Arc<Sample>, Duration)>,
-    /// The newest job counts by type, and when they arrived (monotonic).
-    pub backlog: Option<(Arc<Backlog>, Duration)>,
+    /// The newest figures of the slow pass.
+    pub backlog: Option<Arc<Backlog>>,
     pub series: Series,
     pub alerts: QueueAlerts,
     pub(crate) problems: ProblemLog,
@@ -113,8 +113,7 @@ impl<V: Default> QueueWatch<V> {
         self.series.push(&sample, heard, mono);
         self.follow_workers(&sample);
         let memo = self.memo.clone();
-        let facts =
-            Facts { memo: Some(&memo), ..Facts::new(&sample, None, &rules.limits, rules.fallback_s) };
+        let facts = Facts { memo: Some(&memo), ..Facts::new(&sample, &rules.limits, rules.fallback_s) };
         match heard.and_then(|wake_ups| step_of_chain(facts, wake_ups, self.age_s(mono))) {
             Some(step) => self.series.chain.add(step),
             None => self.series.chain.interrupt(),
@@ -124,7 +123,6 @@ impl<V: Default> QueueWatch<V> {
             self.series.forget_before(mono.saturating_sub(KEPT_IN_FLEET.max(three_samples)));
         }
         self.sample = Some((sample.clone(), mono));
-        self.take_groups();
         self.assess_new(&sample, rules, mono)
     }
 
@@ -165,24 +163,13 @@ impl<V: Default> QueueWatch<V> {
         changes
     }
 
-    /// Puts the groups of the newest sample into the backlog, so that no total is newer than its rows.
-    pub(crate) fn take_groups(&mut self) {
-        let Some((sample, arrived)) = self.sample.as_ref().filter(|(sample, _)| !sample.groups.is_unread())
-        else {
-            return;
-        };
-        let empty = Backlog::empty(&self.name, sample.taken_at);
-        let others = self.backlog.as_ref().map_or(&empty, |(backlog, _)| backlog);
-        self.backlog = Some((Arc::new(others.with_groups(&sample.groups, sample.taken_at)), *arrived));
-    }
-
     pub(super) fn miss(&mut self, rules: &Rules, mono: Duration) -> Option<Change> {
         if !self.is_stale(rules, mono) {
             return None;
         }
         let age_s = self.age_s(mono);
         let (sample, _) = self.sample.as_ref()?;
-        self.alerts.miss(Facts { age_s, ..Facts::new(sample, None, &rules.limits, rules.fallback_s) })
+        self.alerts.miss(Facts { age_s, ..Facts::new(sample, &rules.limits, rules.fallback_s) })
     }
 
     /// The rebuilt past arrives between two samples, and moves the starts of problems.
@@ -200,11 +187,7 @@ impl<V: Default> QueueWatch<V> {
         fallback_s: f64,
         mono: Duration,
     ) -> Facts<'a> {
-        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog);
-        let facts = Facts {
-            age_s: self.age_s(mono),
-            ..Facts::new(sample, backlog.map(Arc::as_ref), limits, fallback_s)
-        };
+        let facts = Facts { age_s: self.age_s(mono), ..Facts::new(sample, limits, fallback_s) };
         let recent = |at: Duration| Recent { heard: self.series.heard(at), trend: self.series.trend(at) };
         let is_fresh = facts.age_s <= facts.longest_pause_s();
         let (Recent { heard, trend }, memo) = match self.data_of(sample).zip(self.arrived()) {
@@ -221,10 +204,10 @@ impl<V: Default> QueueWatch<V> {
     fn data_of(&self, sample: &Sample) -> Option<Data> {
         let (newest, _) = self.sample.as_ref()?;
         let is_newest = std::ptr::eq(&**newest, sample) || **newest == *sample;
-        is_newest.then(|| Data::of(newest, self.backlog.as_ref().map(|(backlog, _)| backlog)))
+        is_newest.then(|| Data::of(newest))
     }
 
-    /// `facts` are those of [`QueueWatch::facts_of`]. It's made again if the backlog is newer, or the sample is stale.
+    /// `facts` are those of [`QueueWatch::facts_of`]. It's made again if the sample is stale.
     pub(crate) fn assess(&self, facts: Facts<'_>, mono: Duration) -> Arc<Assessment> {
         let make = || {
             let verdicts = self.alerts.judge(facts);

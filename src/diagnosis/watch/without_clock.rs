@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 
 use super::Watch;
 use crate::diagnosis::assessment::alerts::Change;
-use crate::model::{Backlog, Sample};
+use crate::model::Sample;
 
 impl Watch {
     /// Adds a sample. `heard` is the wake-ups per second since the previous sample, or `None`
@@ -20,12 +20,6 @@ impl Watch {
             &self.rules,
             since_1970(sample.taken_at),
         )
-    }
-
-    /// Sets the figures of a queue that are read less often.
-    pub fn set_backlog(&mut self, backlog: Backlog) {
-        let at = since_1970(backlog.taken_at);
-        self.add_backlog(backlog, at);
     }
 }
 

@@ -196,7 +196,7 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
 
 /// The newest backlog, unless it's more than 2.5 sampling intervals old.
 fn fresh_backlog<'a>(watch: &'a Watch, sample: &Sample) -> Option<&'a Backlog> {
-    let (backlog, _) = watch.queue(&sample.queue)?.backlog.as_ref()?;
+    let backlog = watch.queue(&sample.queue)?.backlog.as_deref()?;
     let age_s = (sample.taken_at
         - backlog.vacuum_blockers.at().max(backlog.table.at()).unwrap_or(backlog.taken_at))
     .as_seconds_f64();

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
@@ -278,6 +279,28 @@ impl JobGroups {
     pub(crate) fn is_unread(&self) -> bool {
         self.by_type.is_empty()
     }
+
+    /// Unread if the queue has no such state.
+    pub fn jobs_in(&self, state: JobState) -> &Reading<ByType> {
+        static UNREAD: LazyLock<Reading<ByType>> = LazyLock::new(Reading::default);
+        self.by_type.get(&state).unwrap_or(&UNREAD)
+    }
+
+    pub fn ready(&self) -> &Reading<ByType> {
+        self.jobs_in(JobState::Ready)
+    }
+
+    pub fn scheduled(&self) -> &Reading<ByType> {
+        self.jobs_in(JobState::Scheduled)
+    }
+
+    pub fn running(&self) -> &Reading<ByType> {
+        self.jobs_in(JobState::Running)
+    }
+
+    pub fn failed(&self) -> &Reading<ByType> {
+        self.jobs_in(JobState::Failed)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -295,23 +318,12 @@ pub struct TableFacts {
     pub vacuuming: bool,
 }
 
+/// What the slow pass reads about a queue's table. No verdict depends on it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Backlog {
     pub queue: String,
     pub taken_at: DateTime<Utc>,
-    pub ready: Reading<ByType>,
-    pub scheduled: Reading<ByType>,
-    pub running: Reading<ByType>,
-    pub failed: Reading<ByType>,
-    pub done: Reading<ByType>,
-    /// Never read if the queue has no such state.
-    #[serde(skip_serializing_if = "Reading::is_unread")]
-    pub cancelled: Reading<ByType>,
-    /// Never read if the queue has no such state.
-    #[serde(skip_serializing_if = "Reading::is_unread")]
-    pub blocked: Reading<ByType>,
-    pub causes: Reading<Causes>,
     pub table: Reading<TableFacts>,
     /// Everything that keeps the server from removing dead rows or old WAL, oldest first.
     #[serde(rename = "pins")]
@@ -326,41 +338,6 @@ pub struct Backlog {
 impl Backlog {
     pub fn empty(queue: impl Into<String>, taken_at: DateTime<Utc>) -> Self {
         Self { queue: queue.into(), taken_at, ..Self::default() }
-    }
-
-    /// These figures with the groups of a sample. `taken_at` is then the time of the ready jobs.
-    pub(crate) fn with_groups(&self, groups: &JobGroups, taken_at: DateTime<Utc>) -> Self {
-        let of = |state: JobState| groups.by_type.get(&state).cloned().unwrap_or_default();
-        let ready = of(JobState::Ready);
-        Self {
-            queue: self.queue.clone(),
-            taken_at: ready.at().unwrap_or(taken_at),
-            ready,
-            scheduled: of(JobState::Scheduled),
-            running: of(JobState::Running),
-            failed: of(JobState::Failed),
-            cancelled: of(JobState::Cancelled),
-            blocked: of(JobState::Blocked),
-            causes: groups.causes.clone(),
-            done: groups.by_type.get(&JobState::Done).unwrap_or(&self.done).clone(),
-            table: self.table.clone(),
-            vacuum_blockers: self.vacuum_blockers.clone(),
-            inconsistent: self.inconsistent.clone(),
-            triggers: self.triggers.clone(),
-            ..*self
-        }
-    }
-
-    pub fn jobs_in(&self, state: JobState) -> &Reading<ByType> {
-        match state {
-            JobState::Ready => &self.ready,
-            JobState::Scheduled => &self.scheduled,
-            JobState::Running => &self.running,
-            JobState::Failed => &self.failed,
-            JobState::Done => &self.done,
-            JobState::Cancelled => &self.cancelled,
-            JobState::Blocked => &self.blocked,
-        }
     }
 }
 

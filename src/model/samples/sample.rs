@@ -249,6 +249,11 @@ impl Sample {
         Self { queue: queue.into(), taken_at, ..Self::default() }
     }
 
+    /// The time from which the waits of the ready types count.
+    pub(crate) fn types_read_at(&self) -> DateTime<Utc> {
+        self.groups.ready().at().unwrap_or(self.taken_at)
+    }
+
     /// The rates by the table's own times, unless they're too old to say what happens now. While most attempts fail, even old
     /// ones beat a hint, which takes a failed job that's deleted for a finished one.
     pub(crate) fn table_rates(&self) -> Option<TableRates> {

@@ -8,6 +8,19 @@ use crate::model::{JobGroups, Message, Pace, Sample, Stamped};
 /// A backlog that comes this long after a sample isn't waited for.
 const WAITS_MS: u64 = 60_000;
 
+/// An event, before those around it have added to it.
+pub(in crate::recording) struct Parsed {
+    pub stamped: Stamped,
+    /// Those that a backlog had.
+    pub(super) groups: Option<JobGroups>,
+}
+
+impl From<Stamped> for Parsed {
+    fn from(stamped: Stamped) -> Self {
+        Self { stamped, groups: None }
+    }
+}
+
 /// Each sample gets the groups of the newest backlog before the next sample, unless the recording has them in its samples.
 #[derive(Clone, Default)]
 pub(in crate::recording) struct Completion {
@@ -19,19 +32,22 @@ pub(in crate::recording) struct Completion {
 }
 
 impl Completion {
-    pub(in crate::recording) fn push(&mut self, mut stamped: Stamped) {
-        match &mut stamped.event {
-            _ if self.have_samples_groups => {}
-            Message::Sample(sample) if !sample.groups.is_unread() => self.have_samples_groups = true,
-            Message::Sample(sample) => {
-                if let Some(groups) = self.newest_groups.get(&sample.queue) {
-                    groups::copy_into(sample, groups);
+    pub(in crate::recording) fn push(&mut self, Parsed { mut stamped, groups }: Parsed) {
+        match (&mut stamped.event, groups) {
+            (Message::Sample(sample), _) => {
+                let has_own = !sample.groups.is_unread();
+                self.have_samples_groups |= has_own;
+                match self.newest_groups.get(&sample.queue) {
+                    Some(groups) if has_own => groups::add_done(sample, groups),
+                    Some(groups) if !self.have_samples_groups => groups::copy_into(sample, groups),
+                    _ => {}
                 }
             }
-            Message::Backlog(backlog) => {
-                let groups = groups::groups_of(backlog);
+            (Message::Backlog(backlog), Some(groups)) => {
                 let mut samples = self.held.iter_mut().rev().filter_map(sample_of);
-                if let Some(last) = samples.find(|sample| sample.queue == backlog.queue) {
+                if !self.have_samples_groups
+                    && let Some(last) = samples.find(|sample| sample.queue == backlog.queue)
+                {
                     groups::copy_into(last, &groups);
                 }
                 self.newest_groups.insert(backlog.queue.clone(), groups);

@@ -1,23 +1,51 @@
 //! The jobs by type and by cause. Older recordings have them in a backlog every few seconds, and not in each sample.
 
-use crate::model::{Backlog, Causes, FailureTimes, JobGroups, JobState, Reading, Sample, TimeSpan};
+use serde_json::Value;
+
+use crate::model::{Causes, FailureTimes, JobGroups, JobState, Reading, Sample, TimeSpan};
+
+/// The groups in the JSON of a backlog. `None` if it has none, as today.
+pub(super) fn take_from(backlog: &mut Value) -> serde_json::Result<Option<JobGroups>> {
+    let Some(backlog) = backlog.as_object_mut() else { return Ok(None) };
+    let mut groups = JobGroups::default();
+    for state in JobState::ALL {
+        let jobs: Option<Reading<_>> =
+            backlog.remove(state.word()).map(serde_json::from_value).transpose()?;
+        if let Some(jobs) = jobs.filter(|jobs| !jobs.is_unread()) {
+            groups.by_type.insert(state, jobs);
+        }
+    }
+    if let Some(causes) = backlog.remove("causes") {
+        groups.causes = serde_json::from_value(causes)?;
+    }
+    add_given_up(&mut groups);
+    add_times(&mut groups.causes);
+    Ok((!groups.is_unread()).then_some(groups))
+}
 
 /// Such a backlog shows a give-up only by its cause.
-pub(super) fn upgrade_backlog(backlog: &mut Backlog) {
-    let causes = backlog.causes.value().into_iter().flat_map(|found| &found.causes);
+fn add_given_up(groups: &mut JobGroups) {
+    let causes = groups.causes.value().into_iter().flat_map(|found| &found.causes);
     let given_up: Vec<_> = causes.filter(|cause| cause.given_up && cause.types == 1).collect();
-    for of in backlog.failed.value_mut().into_iter().flat_map(|found| &mut found.types) {
+    let failed = groups.by_type.get_mut(&JobState::Failed).and_then(Reading::value_mut);
+    for of in failed.into_iter().flat_map(|found| &mut found.types) {
         let jobs: u64 =
             given_up.iter().filter(|cause| cause.job_type == of.job_type).map(|cause| cause.jobs).sum();
         of.given_up = of.given_up.max(jobs.min(of.jobs));
     }
-    add_times(&mut backlog.causes);
 }
 
 /// Gives a sample the groups of a backlog.
 pub(super) fn copy_into(sample: &mut Sample, groups: &JobGroups) {
     sample.groups = groups.clone();
     add_retrying(sample);
+}
+
+/// For a while, samples had all groups but that of the done jobs.
+pub(super) fn add_done(sample: &mut Sample, groups: &JobGroups) {
+    if let Some(done) = groups.by_type.get(&JobState::Done) {
+        sample.groups.by_type.entry(JobState::Done).or_insert_with(|| done.clone());
+    }
 }
 
 /// Adds the counts that a sample has only in its groups.
@@ -37,16 +65,6 @@ pub(super) fn upgrade_sample(sample: &mut Sample) {
         let is_cut = ready.value().is_some_and(|found| found.more);
         counts.paused = (jobs > 0).then(|| ready.map(|_| jobs).bound_if(is_cut));
     }
-}
-
-pub(super) fn groups_of(backlog: &Backlog) -> JobGroups {
-    let mut groups = JobGroups { causes: backlog.causes.clone(), ..JobGroups::default() };
-    for state in JobState::ALL {
-        if !backlog.jobs_in(state).is_unread() {
-            groups.by_type.insert(state, backlog.jobs_in(state).clone());
-        }
-    }
-    groups
 }
 
 /// Such a sample says how many jobs of a type are retried, but not in which state. Most wait for their back-off.

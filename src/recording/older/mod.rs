@@ -17,20 +17,23 @@ use crate::model::{
     ActionEvent, Fault, Guide, Injection, InjectionStage, JobList, Link, Message, Sample, Server, Stamped,
     UnreadQueue,
 };
-pub(super) use completion::Completion;
+pub(super) use completion::{Completion, Parsed};
 use figures::Spells;
 pub(super) use keys::rename_in_sample_line;
 
 /// Parses a line that isn't a sample. `None` for an event that nothing shows.
-pub(super) fn read_event(mut line: Value) -> serde_json::Result<Option<Stamped>> {
+pub(super) fn read_event(mut line: Value) -> serde_json::Result<Option<Parsed>> {
     if line["event"].get("Plan").is_some() {
         return Ok(None);
     }
     keys::upgrade_event(&mut line["event"]);
+    let groups = match line["event"].get_mut("Backlog") {
+        Some(backlog) => groups::take_from(backlog)?,
+        None => None,
+    };
     let mut stamped: Stamped = serde_json::from_value(line)?;
     match &mut stamped.event {
         Message::Link(Link::Up(server)) if server.unread.is_empty() => add_unread(server),
-        Message::Backlog(backlog) => groups::upgrade_backlog(backlog),
         Message::Jobs(list) => mark_as_cut(list),
         Message::Guide(guide) if guide.lesson.is_none() && guide.injection.is_none() => {
             add_injection(guide)
@@ -40,7 +43,7 @@ pub(super) fn read_event(mut line: Value) -> serde_json::Result<Option<Stamped>>
         }
         _ => {}
     }
-    Ok(Some(stamped))
+    Ok(Some(Parsed { stamped, groups }))
 }
 
 pub(super) fn read_sample(mut value: Value) -> serde_json::Result<Sample> {

@@ -187,7 +187,12 @@ impl Sampler {
     /// From now on, samples have no causes of failures, and nothing about the last minutes.
     pub(crate) fn read_only_leases(&mut self) {
         self.skip_errors();
-        self.needs.only_leases = true;
+        self.read_only_counts();
+    }
+
+    /// From now on, samples have nothing about the last minutes.
+    pub(crate) fn read_only_counts(&mut self) {
+        self.needs.only_counts = true;
     }
 
     /// From now on, samples say whether a table still gets jobs, and have no causes of failures.

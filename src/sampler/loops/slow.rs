@@ -26,10 +26,8 @@ use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
 use crate::queue::{BATCH, Fact, LeaseDoubt, Queue, QueueError, SearchLimits};
 use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::pacer::{Pacer, Read};
-use crate::sampler::reads::answers::reading;
-use crate::sampler::reads::audience::Audience;
-use crate::sampler::reads::calm::Ease;
-use crate::sampler::reads::readings::{Budget, Context, Readings, Surveys};
+use crate::sampler::reads::answers::{only_if, reading};
+use crate::sampler::reads::readings::Surveys;
 use crate::sampler::reads::server_figures::Clock;
 use crate::sampler::reads::{server_figures, standby, vacuum_blockers};
 use crate::sampler::setup::Setup;
@@ -44,10 +42,8 @@ const OPEN_DEADLINE: Duration = Duration::from_secs(60);
 /// The latest job of a type is looked for in this many rows.
 const ROWS_FOR_LATEST: u64 = 2_000_000;
 const MAX_INCONSISTENT: i64 = 100;
-/// Without a fast pass, the timings of this many done jobs are read.
-const MAX_DONE: i64 = 1_000;
-/// Without a fast pass, how often jobs are counted.
-const COUNT_EVERY: Duration = Duration::from_secs(2);
+/// How often a dashboard's last hour and audit tables are checked for being due.
+const LOOK_BACK_EVERY: Duration = Duration::from_secs(2);
 /// How long a pass waits for the first look at a table whose lists need it.
 const FAST_PASS_WITHIN: Duration = Duration::from_secs(5);
 /// Longest pause after a failed pass.
@@ -65,8 +61,7 @@ pub struct SlowSampler {
     /// Whether it runs for long, so that statements are worth preparing.
     is_lasting: bool,
     surveys: Surveys,
-    /// By queue. `None` beside a fast pass, which has its own.
-    readings: Option<HashMap<String, Readings>>,
+    is_beside_fast_pass: bool,
     /// The search that's under way. A new one replaces it.
     listing: Option<Box<Listing>>,
 }
@@ -83,7 +78,7 @@ impl SlowSampler {
             attention: Attention::default(),
             is_lasting: false,
             surveys: Surveys::default(),
-            readings: Some(HashMap::new()),
+            is_beside_fast_pass: false,
             listing: None,
         }
     }
@@ -91,7 +86,13 @@ impl SlowSampler {
     /// Uses what a fast pass finds out about large tables, its budget, and its connection if no other is free.
     #[must_use]
     pub(super) fn beside(self, fast: &Sampler) -> Self {
-        Self { surveys: fast.surveys(), slots: fast.slots(), pacer: fast.pacer(), readings: None, ..self }
+        Self {
+            surveys: fast.surveys(),
+            slots: fast.slots(),
+            pacer: fast.pacer(),
+            is_beside_fast_pass: true,
+            ..self
+        }
     }
 
     /// Opens the session ahead of the first pass.
@@ -112,7 +113,7 @@ impl SlowSampler {
     ) {
         let mut next = Instant::now();
         let mut full_at = next;
-        let count_every = COUNT_EVERY.max(self.setup.sampling.interval / 2);
+        let look_back_every = LOOK_BACK_EVERY.max(self.setup.sampling.interval / 2);
         let (mut asking, mut shown) = (true, self.attention.shown.subscribe());
         let mut shown_queue = shown.borrow().queue.clone();
         self.is_lasting = true;
@@ -123,7 +124,6 @@ impl SlowSampler {
                 ask = asks.recv(), if asking => match ask {
                     Some(Intent::Recount { outdated }) => {
                         self.surveys.recount(outdated);
-                        self.readings.iter_mut().flat_map(HashMap::values_mut).for_each(Readings::end_rests);
                         (next, full_at) = (Instant::now(), Instant::now());
                     }
                     Some(Intent::Jobs { queue, query }) => {
@@ -149,7 +149,7 @@ impl SlowSampler {
                 }
                 () = sleep_until(next) => {
                     let is_full = full_at <= Instant::now();
-                    let read = if is_full || self.readings.is_some() { self.read(is_full).await } else { Ok(Vec::new()) };
+                    let read = if is_full { self.pass().await } else { Ok(Vec::new()) };
                     let after = |pause| Instant::from_std(end_on_tick(Instant::now().into_std(), pause));
                     if is_full {
                         let first = read.as_ref().ok().and_then(|all| all.first());
@@ -157,7 +157,7 @@ impl SlowSampler {
                         let failed = RETRY_AFTER.min(self.setup.sampling.slow_interval);
                         full_at = after(first.map_or(failed, |b| Duration::from_millis(b.interval_ms)));
                     }
-                    next = full_at.min(after(count_every.max(self.pause_of_readings())));
+                    next = full_at.min(after(look_back_every));
                     for backlog in read.unwrap_or_default() {
                         sink.emit(Message::Backlog(Box::new(backlog)));
                     }
@@ -177,10 +177,6 @@ impl SlowSampler {
         }
     }
 
-    fn pause_of_readings(&self) -> Duration {
-        self.readings.iter().flat_map(HashMap::values).map(Readings::pause).max().unwrap_or_default()
-    }
-
     /// Warnings about the queues that the last pass didn't read.
     pub(crate) fn left_out(&self) -> Vec<String> {
         self.open.as_ref().map(|open| open.known().left_out(&open.session)).unwrap_or_default()
@@ -191,42 +187,20 @@ impl SlowSampler {
         self.open.as_ref().map(|open| (&open.session, open.known().queues.as_slice()))
     }
 
-    /// A queue that the last pass read.
-    pub(crate) fn queue(&self, name: &str) -> Option<&Queue> {
-        self.open.as_ref()?.known().queues.iter().find(|queue| queue.name() == name)
-    }
-
     /// Reads the figures of all queues. Fails only if there's no usable session.
     pub async fn pass(&mut self) -> Result<Vec<Backlog>, QueueError> {
-        self.read(true).await
-    }
-
-    /// Counts the jobs unless a fast pass does, and reads the other figures only if `is_full`.
-    async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
         self.follow_tables(false).await;
         let may_get_own = self.open.as_ref().is_some_and(|open| self.slots.may_replace(&open.session));
-        if is_full && may_get_own {
+        if may_get_own {
             self.open = None;
         }
         self.open_session().await?;
         let Some(opened) = &self.open else { return Ok(Vec::new()) };
-        let audience = if self.is_lasting {
-            Audience::Exporter(Default::default())
-        } else {
-            Audience::Look(Default::default())
-        };
-        let how = How {
-            sampling: &sampling,
-            attention: &self.attention,
-            surveys: &self.surveys,
-            budget: &Budget::new(&audience, &sampling, &self.pacer),
-            is_full,
-        };
-        if self.readings.is_none() {
+        if self.is_beside_fast_pass {
             self.surveys.wait_for(&opened.known().queues, FAST_PASS_WITHIN).await;
         }
-        let asked = Box::pin(read_queues(opened, &self.last, self.readings.as_mut(), how)).await;
+        let asked = Box::pin(self.read_queues(opened)).await;
         let Pass { blockers, mut backlogs, took_ms: pass_ms } = match asked {
             Ok(done) => done,
             Err(e) => {
@@ -248,6 +222,37 @@ impl SlowSampler {
             self.last.insert(backlog.queue.clone(), backlog.clone());
         }
         Ok(backlogs)
+    }
+
+    /// Reads the queues batch by batch. Each batch has its own deadline.
+    async fn read_queues(&self, opened: &Opened) -> Result<Pass, Error> {
+        let (session, probe_timeout) = (&opened.session, self.setup.sampling.probe_timeout);
+        let mut pass = Pass { blockers: None, backlogs: Vec::new(), took_ms: 0.0 };
+        for (at, batch) in choose_queues(&opened.known().queues, &self.attention).chunks(BATCH).enumerate()
+        {
+            let run = async {
+                let clock = server_figures::clock(session).await?;
+                opened.ensure_same_role(clock.in_recovery)?;
+                let read = |queue: &Queue| {
+                    read_queue(session, self.surveys.queue(queue), self.last.get(queue.name()), clock)
+                };
+                let blockers = only_if(at == 0, vacuum_blockers::find_vacuum_blockers(session));
+                let ask = async { join!(blockers, join_all(batch.iter().map(read))) };
+                let ((blockers, backlogs), took_ms) =
+                    server_figures::measure(session, probe_timeout, ask).await;
+                if let Some(blockers) = blockers {
+                    pass.blockers = Some(reading(blockers, clock.now));
+                    WriteAccess::default().ensure_same(opened).await?;
+                }
+                pass.backlogs.extend(backlogs);
+                pass.took_ms += took_ms;
+                Ok::<_, Error>(())
+            };
+            let deadline = DEADLINE + DEADLINE_PER_QUEUE * u32::try_from(batch.len()).unwrap_or(u32::MAX);
+            let deadline = deadline + probe_timeout * READING_STATEMENTS;
+            timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))??;
+        }
+        Ok(pass)
     }
 
     /// Handles a request for a job list or a job's details. Returns `None` for any other intent.
@@ -321,12 +326,6 @@ impl SlowSampler {
                 }
             }
         }
-    }
-
-    pub(crate) async fn may_hide_rows(&mut self, name: &str) -> Result<bool, Error> {
-        let (session, queue) = self.find_queue(name).await?;
-        let may_hide = queue.may_hide_rows(session).await;
-        self.drop_if_lost(may_hide)
     }
 
     /// Why a lease of this queue that reads as expired may be live.
@@ -518,120 +517,26 @@ async fn wait_for_stop(stop: &mut watch::Receiver<bool>) {
 }
 
 struct Pass {
-    /// Read only in a full pass.
+    /// `None` without any queue.
     blockers: Option<Reading<Vec<VacuumBlocker>>>,
     backlogs: Vec<Backlog>,
     took_ms: f64,
 }
 
-/// What all queues of a pass share.
-#[derive(Clone, Copy)]
-struct How<'a> {
-    sampling: &'a Sampling,
-    attention: &'a Attention,
-    surveys: &'a Surveys,
-    budget: &'a Budget,
-    is_full: bool,
-}
-
-/// The queue on the screen. A full pass adds the others if there are few, or else those in which jobs wait.
-fn choose_queues(all: &[Queue], attention: &Attention, is_full: bool) -> Vec<Queue> {
+/// The queue on the screen, and the others if there are few, or else those in which jobs wait.
+fn choose_queues(all: &[Queue], attention: &Attention) -> Vec<Queue> {
     let shown = attention.shown.borrow().queue.clone();
     let is_wanted = |queue: &&Queue| {
         shown.as_ref().is_none_or(|shown| shown == queue.name())
-            || is_full && (all.len() <= FEW_QUEUES || attention.has_waiting(queue.name()))
+            || all.len() <= FEW_QUEUES
+            || attention.has_waiting(queue.name())
     };
     all.iter().filter(is_wanted).cloned().collect()
 }
 
-/// Reads the queues batch by batch. Each batch has its own deadline.
-async fn read_queues(
-    opened: &Opened,
-    last: &HashMap<String, Backlog>,
-    mut readings: Option<&mut HashMap<String, Readings>>,
-    how: How<'_>,
-) -> Result<Pass, Error> {
-    let How { sampling, attention, is_full, .. } = how;
-    let session = &opened.session;
-    let mut pass = Pass { blockers: None, backlogs: Vec::new(), took_ms: 0.0 };
-    for (at, batch) in choose_queues(&opened.known().queues, attention, is_full).chunks(BATCH).enumerate() {
-        let reads_server = is_full && at == 0;
-        let run = async {
-            let clock = server_figures::clock(session).await?;
-            opened.ensure_same_role(clock.in_recovery)?;
-            let mut counted = Vec::new();
-            for queue in batch {
-                let mut backlog = last
-                    .get(queue.name())
-                    .cloned()
-                    .unwrap_or_else(|| Backlog::empty(queue.name(), clock.now));
-                if let Some(readings) = &mut readings {
-                    let context = context_alone(session, sampling, how.surveys, how.budget);
-                    let own = readings.entry(queue.name().to_owned()).or_default();
-                    let figures = Box::pin(own.read_alone(context, queue, clock.now)).await;
-                    backlog = backlog.with_groups(&figures.groups, clock.now);
-                    if is_full {
-                        let queue = how.surveys.queue(queue);
-                        let done = Box::pin(queue.by_type(session, JobState::Done, MAX_DONE)).await;
-                        backlog.done = reading(done, clock.now).or_last(&backlog.done);
-                    }
-                } else {
-                    backlog.taken_at = clock.now;
-                }
-                counted.push(backlog);
-            }
-            let read = |(queue, last)| read_queue(session, how.surveys.queue(queue), last, clock, is_full);
-            let blockers = async {
-                if reads_server { Some(vacuum_blockers::find_vacuum_blockers(session).await) } else { None }
-            };
-            let ask = async { join!(blockers, join_all(batch.iter().zip(counted).map(read))) };
-            let ((blockers, backlogs), took_ms) =
-                server_figures::measure(session, sampling.probe_timeout, ask).await;
-            if let Some(blockers) = blockers {
-                pass.blockers = Some(reading(blockers, clock.now));
-                WriteAccess::default().ensure_same(opened).await?;
-            }
-            pass.backlogs.extend(backlogs);
-            pass.took_ms += took_ms;
-            Ok::<_, Error>(())
-        };
-        let deadline = DEADLINE + DEADLINE_PER_QUEUE * u32::try_from(batch.len()).unwrap_or(u32::MAX);
-        let deadline = deadline + sampling.probe_timeout * READING_STATEMENTS;
-        timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))??;
-    }
-    Ok(pass)
-}
-
-fn context_alone<'a>(
-    session: &'a Session,
-    sampling: &'a Sampling,
-    surveys: &'a Surveys,
-    budget: &'a Budget,
-) -> Context<'a> {
-    Context {
-        session,
-        sampling,
-        surveys,
-        budget,
-        first_leases: Some(0),
-        reads_errors: true,
-        wants_done_rate: false,
-        limits: &[],
-        ease: Ease::None,
-    }
-}
-
-/// Adds the expensive figures if `is_full`. Those that fail keep their last value.
-async fn read_queue(
-    session: &Session,
-    queue: Queue,
-    last: Backlog,
-    clock: Clock,
-    is_full: bool,
-) -> Backlog {
-    if !is_full {
-        return last;
-    }
+/// Figures that fail keep their last value.
+async fn read_queue(session: &Session, queue: Queue, last: Option<&Backlog>, clock: Clock) -> Backlog {
+    let last = last.cloned().unwrap_or_else(|| Backlog::empty(queue.name(), clock.now));
     let now = clock.now;
     let (table, inconsistent, triggers) = join!(
         queue.table_facts(session),
@@ -640,6 +545,7 @@ async fn read_queue(
     );
     let table = table.and_then(|t| t.ok_or_else(|| Error::NotApplicable("not a plain table".to_owned())));
     let mut backlog = Backlog {
+        taken_at: now,
         table: reading(table, now).or_last(&last.table),
         inconsistent: reading(inconsistent, now).or_last(&last.inconsistent),
         triggers: reading(triggers, now).or_last(&last.triggers),

@@ -28,7 +28,7 @@ pub(in crate::sampler) enum Audience {
 pub(in crate::sampler) struct Needs {
     pub skips_errors: bool,
     /// A pass ends with its first round, which has the counts and the leases.
-    pub only_leases: bool,
+    pub only_counts: bool,
     /// Whether each table still gets jobs, because `check` or the exporter has found it by itself.
     pub newest_job: bool,
     /// All finished jobs.

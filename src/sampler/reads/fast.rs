@@ -58,7 +58,6 @@ impl QueueMemory {
             limits: site.limits,
             first_leases: if lists_all_leases { None } else { site.audience.first_leases() },
             reads_errors: site.audience.reads_errors(queue.name(), site.known.queues.len()),
-            wants_done_rate: true,
             ease: self.calm.ease(),
         }
     }

@@ -25,7 +25,7 @@ pub(in crate::sampler) async fn read_second_round(
     for (queue, read) in queues.iter().zip(&mut *all) {
         describe_table(site, queue, read);
     }
-    if site.audience.needs().only_leases {
+    if site.audience.needs().only_counts {
         return;
     }
     let mut memories = memories_of(memories, queues);

@@ -6,7 +6,7 @@ use crate::diagnosis::views::cause_start::start_of_cause;
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{
-    Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality, Reach, TypeRecord,
+    Cause, EndedJobs, Holder, JobGroups, JobRow, JobState, Percentiles, Quality, Reach, TypeRecord,
 };
 use crate::text::{age, ago, at_most_ago, count, counted, fit_apart, millis, pad_left};
 
@@ -25,13 +25,13 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         page.fields([("paused", format!("{since}{}", pause.by_whom()))]);
     }
     // A pane adds to the row, which has the counts.
-    if let Some(backlog) = ui.app.backlog().filter(|_| page.is_in_full()) {
+    if let Some(groups) = ui.app.groups().filter(|_| page.is_in_full()) {
         let optional = [(JobState::Blocked, line.blocked), (JobState::Cancelled, line.cancelled)];
         let all =
             COUNTED.into_iter().zip(line.jobs).chain(optional.into_iter().filter(|(_, n)| n.is_some()));
-        page.fields(all.map(|(state, jobs)| (state.word(), jobs_in(backlog, line, state, jobs))));
+        page.fields(all.map(|(state, jobs)| (state.word(), jobs_in(groups, line, state, jobs))));
         page.fields(
-            line.given_up.map(|jobs| ("given up", jobs_in(backlog, line, JobState::Failed, Some(jobs)))),
+            line.given_up.map(|jobs| ("given up", jobs_in(groups, line, JobState::Failed, Some(jobs)))),
         );
     }
     page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
@@ -132,8 +132,8 @@ pub(super) fn schedule(page: &mut Page<'_>, of: &Schedule) -> String {
 }
 
 /// The number of this type's jobs in one state, or why it's unknown.
-fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64>) -> String {
-    let reading = backlog.jobs_in(state);
+fn jobs_in(groups: &JobGroups, line: &TypeLine, state: JobState, jobs: Option<u64>) -> String {
+    let reading = groups.jobs_in(state);
     let Some(found) = reading.value() else {
         return format!("— {}", reading.trouble().map(ToString::to_string).unwrap_or_default());
     };
@@ -158,7 +158,7 @@ fn spread(times: &Percentiles) -> String {
 }
 
 fn causes(ui: Ui<'_>) -> &[Cause] {
-    ui.app.backlog().and_then(|backlog| backlog.causes.value()).map_or(&[], |found| &found.causes)
+    ui.app.causes_read().map_or(&[], |found| &found.causes)
 }
 
 pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
@@ -176,7 +176,7 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
         0 | 1 => cause.job_type.clone(),
         n => format!("{} and {}", cause.job_type, counted(n - 1, "other")),
     };
-    let all = ui.app.backlog().and_then(|backlog| backlog.causes.value());
+    let all = ui.app.causes_read();
     let quality = all.map_or(Quality::Exact, |all| all.quality_of(cause));
     let retrying =
         (cause.retrying > 0).then(|| format!("{} will run again", quality.counted(cause.retrying, "job")));

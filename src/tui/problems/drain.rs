@@ -70,7 +70,7 @@ fn describe(ui: Ui<'_>, progress: &DrainProgress) -> String {
 fn skipped_jobs(ui: Ui<'_>, progress: &DrainProgress) -> u64 {
     let Some(facts) = ui.app.finding_facts(ui.now) else { return progress.skipped };
     let mut jobs = progress.skipped;
-    for by_type in facts.backlog.iter().flat_map(|backlog| [&backlog.ready, &backlog.scheduled]) {
+    for by_type in [facts.sample.groups.ready(), facts.sample.groups.scheduled()] {
         let types = by_type.value().into_iter().flat_map(|all| &all.types);
         jobs += types
             .filter(|of| progress.left_out.iter().any(|name| clean(name) == of.job_type))

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, reach, time_ago};
-use crate::model::{Backlog, JobState, Quality, TableFacts};
+use crate::model::{Backlog, JobGroups, JobState, Quality, TableFacts};
 use crate::text::{age, ago, at_most_ago, bytes_count, count, counted, millis, percent, rate, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
@@ -46,9 +46,9 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 }
 
 fn without_rows(ui: Ui<'_>) -> (String, Role) {
-    match ui.app.backlog() {
+    match ui.app.groups() {
         None => ("loading: jobs are counted every few seconds".to_owned(), Role::Unknown),
-        Some(b) => empty_list(Some(&b.ready), "no jobs waiting, running or failed"),
+        Some(b) => empty_list(Some(b.ready()), "no jobs waiting, running or failed"),
     }
 }
 
@@ -69,8 +69,8 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
 }
 
 /// Age of the per-type counts in seconds, and whether they are stale.
-fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
-    let (_, at) = ui.app.queue()?.backlog.as_ref()?;
+fn age_of_counts(ui: Ui<'_>) -> Option<(f64, bool)> {
+    let (_, at) = ui.app.queue()?.sample.as_ref()?;
     let seconds = ui.app.shown_now(ui.now).mono.saturating_sub(*at).as_secs_f64();
     Some((seconds, ui.app.is_stale(ui.now)))
 }
@@ -79,13 +79,13 @@ fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
 pub(super) fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
     let is_brief = ui.app.screen() == Screen::Overview;
     let mut pieces = filter_title(ui, List::Types);
-    let Some(b) = ui.app.backlog() else { return pieces };
+    let Some(b) = ui.app.groups() else { return pieces };
     if let Some(cut) =
         JobState::ALL.iter().filter_map(|state| b.jobs_in(*state).value()).find(|of| of.is_cut)
     {
         pieces.push(ui.piece(format!(" · list cut at {}", cut.types.len()), Role::Accent));
     }
-    if let Some(looked) = b.ready.value().filter(|l| l.more && l.types.iter().all(|of| !of.is_estimate)) {
+    if let Some(looked) = b.ready().value().filter(|l| l.more && l.types.iter().all(|of| !of.is_estimate)) {
         let text = format!(" · first {} ready jobs only", format_cap(looked.seen));
         pieces.push(ui.piece(text, Role::Accent));
     }
@@ -93,7 +93,7 @@ pub(super) fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
     let past = ui.app.sample().and_then(|sample| reach(&sample.activity.past, sample.taken_at));
     if let Some(text) = past.filter(|_| !is_brief) {
         pieces.push(ui.piece(format!(" · {text}"), Role::Dim));
-    } else if !is_brief && let Some(done) = b.done.value().filter(|done| done.seen > 0) {
+    } else if !is_brief && let Some(done) = b.jobs_in(JobState::Done).value().filter(|done| done.seen > 0) {
         let text = format!(" · times of the last {} done", counted(done.seen, "job"));
         pieces.push(ui.piece(text, Role::Dim));
     }
@@ -106,15 +106,17 @@ pub(super) fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
         .chain(optional)
         .filter_map(|s| Some((s, b.jobs_in(s).trouble()?)));
     let mut problems: Vec<String> = unread.map(|(s, why)| format!("{}: {why}", s.word())).collect();
-    problems.extend(table_problems(b));
+    problems.extend(ui.app.backlog().into_iter().flat_map(table_problems));
     pieces.extend(problems.into_iter().map(|text| ui.piece(format!(" · {text}"), Role::Warn)));
     pieces
 }
 
 /// Dates the counts and the rates of the types, if they're older than the sample.
-fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
+fn ages(ui: Ui<'_>, b: &JobGroups) -> Vec<Piece> {
     let mut pieces = Vec::new();
-    let (Some((seconds, is_old)), Some(sample)) = (backlog_age(ui), ui.app.sample()) else { return pieces };
+    let (Some((seconds, is_old)), Some(sample)) = (age_of_counts(ui), ui.app.sample()) else {
+        return pieces;
+    };
     let earlier = |state: JobState| {
         let at =
             b.jobs_in(state).at().filter(|at| (sample.taken_at - *at).as_seconds_f64() > SAME_MOMENT_S)?;
@@ -163,8 +165,8 @@ fn table_problems(b: &Backlog) -> Vec<String> {
 }
 
 pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -> Vec<Vec<Piece>> {
-    let Some(b) = ui.app.backlog() else { return Vec::new() };
-    let is_old = backlog_age(ui).is_some_and(|(_, is_old)| is_old);
+    let Some(b) = ui.app.groups() else { return Vec::new() };
+    let is_old = age_of_counts(ui).is_some_and(|(_, is_old)| is_old);
     let role = if is_old { Role::Dim } else { Role::Text };
     let jobs = |state, found, cells| count_cell(ui, b, line, state, found, cells);
     let time = |ms: Option<f64>, cells: usize| {
@@ -173,10 +175,10 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
     let queue = line.named_queue.as_deref();
     let shown_queue = if w.of(TypeColumn::Queue) > 0 { queue } else { None };
     let kind = ui.app.short_type(&line.job_type, shown_queue);
-    let mark = b.ready.value().map_or("", |ready| ready.quality_of_ages().mark());
+    let mark = b.ready().value().map_or("", |ready| ready.quality_of_ages().mark());
     let (oldest, oldest_role) = match line.oldest {
         _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),
-        None if b.ready.value().is_none_or(|ready| ready.may_miss_types()) => {
+        None if b.ready().value().is_none_or(|ready| ready.may_miss_types()) => {
             ("?".to_owned(), Role::Unknown)
         }
         None => (if line.jobs[0].is_some() { "?" } else { "" }.to_owned(), Role::Dim),
@@ -223,12 +225,12 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
     })
 }
 
-fn has_all_failed(b: &Backlog) -> bool {
-    b.failed.current().is_some_and(|failed| !failed.may_miss_types())
+fn has_all_failed(b: &JobGroups) -> bool {
+    b.failed().current().is_some_and(|failed| !failed.may_miss_types())
 }
 
 /// `↻232`: none has failed for good yet, and these wait for a retry.
-fn retrying_cell(ui: Ui<'_>, b: &Backlog, line: &TypeLine, cells: usize) -> Vec<Piece> {
+fn retrying_cell(ui: Ui<'_>, b: &JobGroups, line: &TypeLine, cells: usize) -> Vec<Piece> {
     let is_whole = [&b.ready, &b.scheduled].iter().all(|jobs| jobs.value().is_none_or(|all| !all.more));
     let jobs = match line.retrying {
         jobs @ ..1_000 => with_quality(Quality::of_list(!is_whole), &count(jobs)),
@@ -247,11 +249,11 @@ fn known_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {
 }
 
 /// They need no attention, so they don't have the colour of failed jobs.
-fn given_up_cell(ui: Ui<'_>, b: &Backlog, line: &TypeLine, cells: usize) -> Vec<Piece> {
-    if line.jobs[3].is_none() && b.failed.value().is_some_and(|failed| failed.is_cut) {
+fn given_up_cell(ui: Ui<'_>, b: &JobGroups, line: &TypeLine, cells: usize) -> Vec<Piece> {
+    if line.jobs[3].is_none() && b.failed().value().is_some_and(|failed| failed.is_cut) {
         return grid::right_cell(ui, "?", cells, Role::Unknown);
     }
-    let quality = b.failed.value().map_or(Quality::Exact, |failed| failed.quality_of(&line.key));
+    let quality = b.failed().value().map_or(Quality::Exact, |failed| failed.quality_of(&line.key));
     grid::right_cell(
         ui,
         &with_quality(quality, &quality.digits(line.given_up.unwrap_or(0))),
@@ -262,7 +264,7 @@ fn given_up_cell(ui: Ui<'_>, b: &Backlog, line: &TypeLine, cells: usize) -> Vec<
 
 fn count_cell(
     ui: Ui<'_>,
-    b: &Backlog,
+    b: &JobGroups,
     line: &TypeLine,
     state: JobState,
     found: Option<u64>,
@@ -276,7 +278,7 @@ fn count_cell(
     let quality = if found.is_some() { counted.quality_of(&line.key) } else { Quality::Exact };
     let is_old = ui.app.is_stale(ui.now)
         || !reading.is_current()
-        || backlog_age(ui).is_some_and(|(_, is_old)| is_old);
+        || age_of_counts(ui).is_some_and(|(_, is_old)| is_old);
     let jobs = found.unwrap_or(0);
     let role = match state {
         _ if jobs == 0 || is_old => Role::Dim,

@@ -80,12 +80,12 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Causes;
     let mut title = vec![ui.piece("Why jobs failed", Role::Title)];
     title.extend(filter_title(ui, List::Causes));
-    let all = ui.app.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |found| &found.causes);
+    let all = ui.app.causes_read().map_or(&[][..], |found| &found.causes);
     let failed = ui.app.sample().map(|sample| sample.counts.failed.clone()).unwrap_or_default();
     title.extend(failed_title(ui, &failed));
     let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
     if retrying > 0 {
-        let is_cut = ui.app.backlog().and_then(|b| b.causes.value()).is_some_and(|found| found.is_cut);
+        let is_cut = ui.app.causes_read().is_some_and(|found| found.is_cut);
         let jobs = Quality::of_list(is_cut).count(retrying);
         title.push(ui.piece(format!(" · {jobs} to be retried"), Role::Text));
     }
@@ -94,7 +94,7 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         let jobs = format_reading(ui, cancelled, |n| count(*n));
         title.push(ui.piece(format!(" · not counting {} cancelled", jobs.value), Role::Dim));
     }
-    let causes = ui.app.backlog().map(|b| &b.causes);
+    let causes = ui.app.groups().map(|groups| &groups.causes);
     if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.is_cut) {
         title.push(ui.piece(format!(" · list cut at {}", found.causes.len()), Role::Accent));
     }

@@ -76,7 +76,7 @@ fn likeliest_cause<'a>(app: &'a App, job_type: Option<&str>, error: Option<&str>
     let now = app.sample()?.taken_at;
     let may_have_type =
         |cause: &Cause| job_type.is_none_or(|name| cause.types > 1 || cause.job_type == name);
-    let causes = app.backlog()?.causes.value()?.causes.iter().filter(|cause| may_have_type(cause));
+    let causes = app.causes_read()?.causes.iter().filter(|cause| may_have_type(cause));
     causes.max_by_key(|cause| {
         let has_error = error.is_some_and(|error| fits_pattern(error, &cause.cause));
         (has_error, is_growing(cause, now), cause.all_jobs())

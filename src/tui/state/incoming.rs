@@ -78,9 +78,8 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let queue = app.world.queue_or_insert(&sample.queue);
     if let Some(assessment) = queue.assessment(&app.setup, now.mono) {
         queue.mark_history.note(FigureMarks::of(&assessment), now.mono);
-        let (roster, backlog) =
-            (queue.roster().clone(), queue.backlog.as_ref().map(|(backlog, _)| backlog.clone()));
-        let look = Look { sample, backlog: backlog.as_deref(), roster: &roster, assessment: &assessment };
+        let roster = queue.roster().clone();
+        let look = Look { sample, roster: &roster, assessment: &assessment };
         queue.row_history.note(look, now.mono);
     }
     let alarm = log_alerts(app, &sample.queue, &changes, now);

@@ -198,9 +198,9 @@ pub(super) fn refresh_job(app: &mut App) -> Option<Intent> {
 /// Notes the types and causes that are new. Returns the request for the open list of jobs, if that's `stale_after` old.
 pub(super) fn follow_counts(app: &mut App, name: &str, stale_after: Duration, now: Now) -> Option<Intent> {
     let queue = app.world.queue_or_insert(name);
-    let (backlog, _) = queue.backlog.clone()?;
-    queue.seen_causes.note(&backlog);
-    queue.seen_types.note(type_lines(&backlog), now.mono);
+    let (sample, _) = queue.sample.clone()?;
+    queue.seen_causes.note(&sample.groups);
+    queue.seen_types.note(type_lines(&sample.groups), now.mono);
     let open = app.jobs.as_mut().filter(|view| view.queue == name && app.frozen.is_none())?;
     open.read_again(stale_after, now)
 }
@@ -210,7 +210,7 @@ pub(super) fn on_answer(app: &mut App, event: Message, now: Now) -> Option<Inten
         Message::Backlog(backlog) => {
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
-            app.world.add_backlog(*backlog, now.mono);
+            app.world.set_backlog(*backlog);
             let ask = follow_counts(app, &name, Duration::ZERO, now);
             arrange(app, List::Sessions);
             if app.queue().is_none_or(|shown| shown.name == name) {

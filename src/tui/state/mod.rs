@@ -296,7 +296,7 @@ impl App {
             Message::Wake(_) | Message::Moments(_) | Message::Worker(WorkerEvent::Drained { .. }) => {
                 self.shows(Screen::WakeUps)
             }
-            Message::Backlog(_) => self.shows(Screen::Jobs) || self.backlog().is_none(),
+            Message::Backlog(_) => self.shows(Screen::Jobs),
             _ => true,
         }
     }

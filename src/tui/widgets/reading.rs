@@ -84,7 +84,7 @@ pub(in crate::tui) fn format_count(reading: &Reading<u64>) -> impl Fn(&u64) -> S
 
 /// The number of jobs with this cause, with its quality.
 pub(in crate::tui) fn cause_jobs(ui: Ui<'_>, cause: &Cause) -> String {
-    let all = ui.app.backlog().and_then(|backlog| backlog.causes.value());
+    let all = ui.app.causes_read();
     all.map_or(Quality::Exact, |all| all.quality_of(cause)).count(cause.all_jobs())
 }
 

@@ -102,7 +102,7 @@ pub(in crate::diagnosis) fn usual_error(facts: Facts<'_>, job_type: Option<&str>
     if let Some(error) = facts.outcomes(job_type).and_then(|of| of.error.clone()) {
         return Some(error);
     }
-    let causes = facts.backlog?.causes.value()?.causes.iter();
+    let causes = facts.sample.groups.causes.value()?.causes.iter();
     let own = causes.filter(|cause| {
         !cause.cause.is_empty() && !cause.given_up && job_type.is_none_or(|name| cause.job_type == name)
     });

@@ -66,8 +66,10 @@ fn is_late(facts: Facts<'_>, job: &OvertakenJob) -> bool {
     if !facts.has_type_limits() {
         return waited_s > facts.wait_limit(None);
     }
-    let Some(backlog) = facts.backlog else { return false };
-    let then_s = (backlog.taken_at - job.due).as_seconds_f64();
+    if facts.sample.groups.is_unread() {
+        return false;
+    }
+    let then_s = (facts.sample.types_read_at() - job.due).as_seconds_f64();
     let mut types = facts.ready_types().filter(|of| of.edge >= Some(then_s - WAITS_S));
     then_s > WAITS_S && types.all(|of| waited_s > facts.wait_limit(Some(&of.job_type)))
 }

@@ -126,7 +126,7 @@ mod tests {
         let mut sample = Sample::empty("jobs", NOW);
         let all = [job, other];
         sample.activity.recurring = Reading::exact(all.to_vec().into(), NOW);
-        timing_of(Facts::new(&sample, None, &Thresholds::default(), 30.0), &all[0], &all)
+        timing_of(Facts::new(&sample, &Thresholds::default(), 30.0), &all[0], &all)
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl<'a> Facts<'a> {
         let mut names: BTreeSet<&str> = types_that_ran(*self).collect();
         names.extend(self.ready_types().map(|of| of.job_type.as_str()));
         names.extend(self.leases().iter().map(|lease| lease.job_type.as_str()));
-        let scheduled = self.backlog.and_then(|backlog| backlog.scheduled.value());
+        let scheduled = self.sample.groups.scheduled().value();
         names.extend(scheduled.into_iter().flat_map(|all| &all.types).map(|of| of.job_type.as_str()));
         let recorded = self.type_records().iter().filter(|of| of.last_day.successes > Some(0));
         names.extend(recorded.map(|of| of.job_type.as_str()));

@@ -41,8 +41,6 @@ pub(in crate::sampler) struct Context<'a> {
     /// The number of leases that are listed if there are thousands. `None`: all.
     pub first_leases: Option<i64>,
     pub reads_errors: bool,
-    /// Whether a survey should say how fast jobs finish.
-    pub wants_done_rate: bool,
     pub limits: &'a [Limits],
     pub ease: Ease,
 }
@@ -221,28 +219,13 @@ impl Readings {
             estimated.insert(0, JobState::Ready);
         }
         if answer.is_ok() || !estimated.is_empty() {
-            let Context { session, sampling, surveys, wants_done_rate, .. } = context;
-            let pass = SurveyPass { session, sampling, surveys, now, avoids_indexes, wants_done_rate };
+            let Context { session, sampling, surveys, .. } = context;
+            let pass = SurveyPass { session, sampling, surveys, now, avoids_indexes };
             self.whereabouts =
                 Box::pin(self.survey.complete(pass, &reader, &estimated, &mut figures)).await;
             self.keep_estimates(&estimated, now);
         }
         context.surveys.publish(reader.with_places(self.places.clone()), self.survey.sweeps());
-        figures
-    }
-
-    /// A whole pass, for a caller that has no other statements to send with it.
-    pub(in crate::sampler) async fn read_alone(
-        &mut self,
-        context: Context<'_>,
-        opened: &Queue,
-        now: DateTime<Utc>,
-    ) -> JobFigures {
-        let queue = self.queue_to_ask(opened);
-        let answers = Box::pin(self.ask(context, &queue)).await;
-        let mut figures = Box::pin(self.complete(context, answers, now)).await;
-        Box::pin(self.read_details(context, now)).await;
-        self.add_groups(context.reads_errors, &mut figures, now);
         figures
     }
 

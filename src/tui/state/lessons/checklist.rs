@@ -60,7 +60,7 @@ impl Checklist {
             items: checks.into_iter().map(|check| Item { check, outcome: None }).collect(),
             seen: Vec::new(),
             reconnects: workers.map(|w| (w.name.clone(), w.reconnects)).collect(),
-            poisoned: queue.and_then(|q| q.backlog.as_ref()).map_or(0, |(b, _)| poison_jobs(&b.failed)),
+            poisoned: queue.and_then(|q| q.newest()).map_or(0, |s| poison_jobs(s.groups.failed())),
             wakeups: 0,
             finished: 0,
             injection: injection.clone(),
@@ -232,8 +232,8 @@ impl Checklist {
             let mut holders = s.holders.current()?.iter();
             Some(holders.any(|h| is_hit(&h.name) && h.oldest_since.is_none_or(|since| since < done)))
         };
-        let backlog = || queue.backlog.as_ref().map(|(backlog, _)| backlog).filter(|b| b.taken_at >= done);
-        let has_failed = || Some(poison_jobs(&backlog()?.failed) > self.poisoned);
+        let groups = || queue.newest().filter(|s| s.types_read_at() >= done).map(|s| &s.groups);
+        let has_failed = || Some(poison_jobs(groups()?.failed()) > self.poisoned);
         Some(match sign {
             Sign::Undone => self.undone.is_some(),
             Sign::JobsWait => oldest_s()? >= WAITS_S,
@@ -265,7 +265,7 @@ impl Checklist {
             Sign::PoisonAttemptFailed => {
                 let attempts = s.activity.attempts.current().and_then(|all| all.of_type(POISON));
                 attempts.is_some_and(|of| of.outcomes.retrying > 0)
-                    || poison_jobs(&backlog()?.scheduled) > 0
+                    || poison_jobs(groups()?.scheduled()) > 0
                     || has_failed()?
             }
             Sign::PoisonFailed => has_failed()?,

@@ -55,8 +55,7 @@ pub(super) fn of_types(app: &App) -> Heads {
 }
 
 pub(super) fn of_causes(app: &App) -> Heads {
-    let causes =
-        app.backlog().and_then(|backlog| backlog.causes.value()).map_or(&[][..], |found| &found.causes);
+    let causes = app.causes_read().map_or(&[][..], |found| &found.causes);
     let is_undated =
         !causes.is_empty() && causes.iter().all(|cause| cause.first.or(cause.newest()).is_none());
     heads(&[

@@ -18,7 +18,7 @@ use super::worker_list::worker_lines;
 use super::{empty_columns, marks, overview_rows};
 use crate::diagnosis::leases::counts::LeaseCounts;
 use crate::diagnosis::{Facts, Schedule};
-use crate::model::{Backlog, Cause, Holder, JobRow, Lease, Now, Pause, Reading};
+use crate::model::{Backlog, Cause, Causes, Holder, JobGroups, JobRow, Lease, Now, Pause, Reading};
 use crate::tui::state::log::events;
 use crate::tui::state::{App, JobsView, Screen};
 
@@ -82,7 +82,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             app.lists[at].arrange(app.schedules.iter(), all);
         }
         List::Causes => {
-            let found = queue.and_then(|q| q.backlog.as_ref()).and_then(|(b, _)| b.causes.value());
+            let found = queue.and_then(|q| q.newest()?.groups.causes.value());
             let mut rows: Vec<_> = found.into_iter().flat_map(|c| &c.causes).enumerate().collect();
             rows.sort_by_cached_key(|(_, cause)| {
                 (
@@ -173,7 +173,16 @@ impl App {
     }
 
     pub fn backlog(&self) -> Option<&Backlog> {
-        self.queue()?.backlog.as_ref().map(|(b, _)| b.as_ref())
+        self.queue()?.backlog.as_deref()
+    }
+
+    /// The shown sample's jobs by type and by cause, once they have been counted.
+    pub fn groups(&self) -> Option<&JobGroups> {
+        Some(&self.sample()?.groups).filter(|groups| !groups.is_unread())
+    }
+
+    pub(crate) fn causes_read(&self) -> Option<&Causes> {
+        self.sample()?.groups.causes.value()
     }
 
     /// The input for evaluating findings, built from the data on the screen.
@@ -216,7 +225,7 @@ impl App {
     }
 
     pub fn causes(&self) -> Vec<&Cause> {
-        let all = self.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |c| &c.causes);
+        let all = self.causes_read().map_or(&[][..], |c| &c.causes);
         self.table(List::Causes).order.iter().filter_map(|i| all.get(*i)).collect()
     }
 

@@ -7,14 +7,13 @@ use crate::diagnosis::Blamed;
 use crate::diagnosis::Level;
 use crate::diagnosis::leases::counts::StuckLeases;
 use crate::diagnosis::views::why_job_waits::is_growing;
-use crate::model::{Backlog, Cause, JobRow, JobState, Lease, LeaseDetail, Sample};
+use crate::model::{Cause, JobRow, JobState, Lease, LeaseDetail, Sample};
 use crate::tui::state::App;
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::tui::state) struct Marks {
-    /// These only tell whether the data is still the same.
+    /// It only tells whether the sample is still the same.
     sample: Weak<Sample>,
-    backlog: Weak<Backlog>,
     pub(super) stuck: Arc<StuckLeases>,
     pub(super) blamed: Blamed,
     /// Indexes into the sample's leases.
@@ -27,21 +26,16 @@ pub(super) fn refresh(app: &mut App) {
     app.marks = updated(before, app).unwrap_or_default();
 }
 
-fn updated(mut marks: Marks, app: &App) -> Option<Marks> {
+fn updated(marks: Marks, app: &App) -> Option<Marks> {
     let queue = app.queue()?;
     let (sample, arrived) = queue.sample.as_ref()?;
-    let backlog = queue.backlog.as_ref().map(|(backlog, _)| Arc::downgrade(backlog)).unwrap_or_default();
-    let is_same_sample = marks.sample.ptr_eq(&Arc::downgrade(sample));
-    if is_same_sample && marks.backlog.ptr_eq(&backlog) {
+    if marks.sample.ptr_eq(&Arc::downgrade(sample)) {
         return Some(marks);
     }
     let assessment = queue.assessment(&app.setup, *arrived)?;
-    if !is_same_sample {
-        marks.stuck = assessment.stuck_leases.clone();
-        marks.lease_order = order_leases(sample, &marks.stuck);
-    }
-    marks.blamed = assessment.blamed.clone();
-    Some(Marks { sample: Arc::downgrade(sample), backlog, ..marks })
+    let stuck = assessment.stuck_leases.clone();
+    let lease_order = order_leases(sample, &stuck);
+    Some(Marks { sample: Arc::downgrade(sample), stuck, blamed: assessment.blamed.clone(), lease_order })
 }
 
 /// Stuck leases come first. The others go by their start, which a renewal doesn't change.

@@ -8,7 +8,7 @@ use super::lease_spans::LeaseSpans;
 use super::tracks::{Load, RowLoad, Tracks};
 use super::type_rates::{TypeRates, fresh_attempts};
 use crate::diagnosis::Assessment;
-use crate::model::{Attempts, Backlog, Holder, Now, ReportedPast, Roster, Sample};
+use crate::model::{Attempts, Holder, Now, ReportedPast, Roster, Sample};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RowHistory {
@@ -31,7 +31,6 @@ pub(crate) struct RowHistory {
 #[derive(Clone, Copy)]
 pub(in crate::tui::state) struct Look<'a> {
     pub sample: &'a Sample,
-    pub backlog: Option<&'a Backlog>,
     pub roster: &'a Roster,
     pub assessment: &'a Assessment,
 }
@@ -94,7 +93,7 @@ impl RowHistory {
         if self.has_successes {
             return attempts.filter(|attempts| attempts.has_successes).map(|_| loads);
         }
-        let running = look.backlog.and_then(|backlog| backlog.running.current());
+        let running = look.sample.groups.running().current();
         for of in running.iter().flat_map(|running| &running.types) {
             loads.entry(&of.job_type).or_default().usual = of.jobs as f32;
         }

@@ -6,7 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::type_rates::TypeRates;
 use crate::diagnosis::RareJobs;
-use crate::model::{Backlog, JobState, JobTimes, TypeRecord};
+use crate::model::{JobGroups, JobState, JobTimes, TypeRecord};
 use crate::tui::state::App;
 
 /// The Overview has a type for this long after its last job.
@@ -44,12 +44,12 @@ pub struct TypeLine {
 }
 
 /// One line per type, sorted by name.
-pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
+pub fn type_lines(groups: &JobGroups) -> Vec<TypeLine> {
     let mut lines: Vec<TypeLine> = Vec::new();
     let mut at = HashMap::new();
     let others = [JobState::Done, JobState::Blocked, JobState::Cancelled];
     for (column, state) in COUNTED.into_iter().chain(others).enumerate() {
-        let Some(looked) = backlog.jobs_in(state).value() else { continue };
+        let Some(looked) = groups.jobs_in(state).value() else { continue };
         for t in &looked.types {
             let i = *at.entry(t.key.as_str()).or_insert_with(|| {
                 lines.push(TypeLine {
@@ -83,8 +83,8 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
 /// Failing types come first, then the other sick ones and the paused ones. Within each group, they go by name,
 /// and a library's own types, such as `__pgboss__send-it`, come last.
 pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
-    let Some((queue, backlog)) = app.queue().zip(app.backlog()) else { return Vec::new() };
-    let mut lines = type_lines(backlog);
+    let Some((queue, groups)) = app.queue().zip(app.groups()) else { return Vec::new() };
+    let mut lines = type_lines(groups);
     lines.extend(queue.seen_types.missing_from(&lines));
     if let Some(sample) = app.sample() {
         for record in sample.activity.past.value().into_iter().flat_map(|past| &past.types) {

@@ -111,8 +111,7 @@ impl Past {
                 }
             }
             let backlog = self.backlogs.get(&queue.name).and_then(|h| h.at::<Backlog>(at));
-            queue.backlog = backlog.map(|(b, at, _)| (Arc::new(b), at));
-            queue.take_groups();
+            queue.backlog = backlog.map(|(backlog, ..)| Arc::new(backlog));
         }
         world
     }

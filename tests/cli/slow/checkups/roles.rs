@@ -52,15 +52,16 @@ async fn the_watcher_can_only_read_and_the_operator_can_only_repair_jobs() {
         for figure in [&c.ready, &c.scheduled, &c.running, &c.expired, &c.failed] {
             assert!(figure.current().is_some(), "{}: {:?}", s.queue, figure.trouble());
         }
+        for by_type in [s.groups.ready(), s.groups.running(), s.groups.failed()] {
+            assert_eq!(by_type.trouble(), None, "{}", s.queue);
+        }
         assert_eq!(s.leases.current().unwrap().len(), 1, "{}", s.queue);
         for trouble in [s.workers.trouble(), s.vitals.oldest_ready.trouble(), s.next_scheduled.trouble()] {
             assert_eq!(trouble, None, "{}", s.queue);
         }
     }
     for b in SlowSampler::new(setup).pass().await.unwrap() {
-        for trouble in [b.ready.trouble(), b.running.trouble(), b.failed.trouble(), b.table.trouble()] {
-            assert_eq!(trouble, None, "{}", b.queue);
-        }
+        assert_eq!(b.table.trouble(), None, "{}", b.queue);
     }
     // Its `check` isn't UNKNOWN, because it may see the activity of other roles' sessions.
     let other = connect(&as_role("bob")).await;

@@ -159,8 +159,8 @@ async fn invalid_utf8_in_a_sql_ascii_database_breaks_neither_lists_nor_workers()
     let leases = shop.run(&["job", "leases"]);
     assert!(leases.out.contains("a\u{fffd} b\u{fffd}␛[2j"), "{leases:?}");
     assert_harmless(&leases);
-    let backlog = shop.slow().pass().await.unwrap().remove(0);
-    for looked in [&backlog.ready, &backlog.running, &backlog.failed] {
+    let groups = shop.groups().await;
+    for looked in [groups.ready(), groups.running(), groups.failed()] {
         assert!(looked.current().is_some(), "{:?}", looked.trouble());
     }
     let list = shop.jobs().await;

@@ -67,12 +67,13 @@ async fn infinite_and_bc_times_leave_no_figure_unknown() {
     assert_eq!(json.as_array().unwrap_or_else(|| panic!("{json:#}")).len(), 24);
 
     let mut slow = shop.slow();
-    let backlog = slow.pass().await.unwrap().remove(0);
+    slow.pass().await.unwrap();
+    let groups = shop.groups().await;
     for (name, looked) in [
-        ("ready", &backlog.ready),
-        ("scheduled", &backlog.scheduled),
-        ("running", &backlog.running),
-        ("failed", &backlog.failed),
+        ("ready", groups.ready()),
+        ("scheduled", groups.scheduled()),
+        ("running", groups.running()),
+        ("failed", groups.failed()),
     ] {
         assert!(looked.current().is_some(), "{name}: {:?}", looked.trouble());
     }

@@ -1,7 +1,7 @@
 //! What the commands say about a table that is too large to count.
 
 use pgwake::model::{ByType, JobState};
-use pgwake::sampler::{Setup, SlowSampler};
+use pgwake::sampler::{Sampler, Setup};
 use serde_json::json as to_json;
 
 use crate::program::Ran;
@@ -73,8 +73,8 @@ async fn ready_by_type(table: &Table, pages: i64) -> ByType {
     setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
     setup.sampling.pages = pages;
     setup.sampling.cap = CAP.cast_signed();
-    let backlogs = SlowSampler::new(setup).pass().await.unwrap();
-    backlogs[0].jobs_in(JobState::Ready).current().unwrap().clone()
+    let samples = Sampler::connect(setup).await.unwrap().sample().await.unwrap();
+    samples[0].groups.jobs_in(JobState::Ready).current().unwrap().clone()
 }
 
 #[tokio::test]

@@ -163,7 +163,7 @@ async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
         assert_follows_the_work(&costs);
     }
     let backlog = slow.pass().await.unwrap().remove(1);
-    assert!(backlog.ready.current().is_some());
+    assert!(backlog.table.current().is_some());
     assert_slow_follows_the_work(&backlog);
 }
 

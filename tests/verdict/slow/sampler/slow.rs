@@ -8,9 +8,8 @@ use crate::support::queue::patient;
 use crate::support::queue::*;
 use crate::support::{DEADLINE, Db};
 use pgwake::model::*;
-use pgwake::sampler::{EventBuffer, Setup, SlowSampler};
+use pgwake::sampler::{EventBuffer, Sampler, Setup, SlowSampler};
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinHandle;
 
 fn setup(db: &Db) -> Setup {
     let mut setup = patient(db.conninfo());
@@ -38,16 +37,16 @@ async fn the_backlog_is_counted_by_type_and_finished_jobs_are_not() {
     run(&db.connect().await, SOME).await;
     let passes = SlowSampler::new(setup(&db)).pass().await.unwrap();
     assert_eq!(passes.iter().map(|b| b.queue.as_str()).collect::<Vec<_>>(), ["jobs", "outbox"]);
-    let b = &passes[0];
-    let mail = of(&b.ready, "mail").unwrap();
+    let b = Sampler::connect(setup(&db)).await.unwrap().sample().await.unwrap().remove(0).groups;
+    let mail = of(b.ready(), "mail").unwrap();
     assert_eq!(mail.jobs, 5);
     assert!((90.0..600.0).contains(&mail.edge.unwrap()), "{mail:?}");
-    assert_eq!(of(&b.ready, "invoice").unwrap().jobs, 2);
-    assert_eq!(of(&b.scheduled, "mail").unwrap().jobs, 2);
-    assert_eq!(of(&b.running, "mail").unwrap().jobs, 1);
-    assert_eq!(of(&b.failed, "invoice").unwrap().jobs, 1);
-    assert!(!b.ready.current().unwrap().more);
-    let table = b.table.current().unwrap();
+    assert_eq!(of(b.ready(), "invoice").unwrap().jobs, 2);
+    assert_eq!(of(b.scheduled(), "mail").unwrap().jobs, 2);
+    assert_eq!(of(b.running(), "mail").unwrap().jobs, 1);
+    assert_eq!(of(b.failed(), "invoice").unwrap().jobs, 1);
+    assert!(!b.ready().current().unwrap().more);
+    let table = passes[0].table.current().unwrap();
     assert!(table.table_bytes > 0 && table.index_bytes > 0, "{table:?}");
 }
 
@@ -60,10 +59,9 @@ async fn a_locked_table_only_affects_its_own_figures() {
     let other = db.connect().await;
     run(&other, "begin; lock table pgwake.jobs in access exclusive mode").await;
     let passes = slow.pass().await.unwrap();
-    assert_eq!(passes[0].ready.trouble(), Some(&Trouble::Locked));
-    assert!(passes[0].ready.value().is_some(), "what was known is kept, and called old");
+    assert!(passes[0].table.value().is_some(), "what was known is kept, and called old");
     assert_eq!(passes[0].table.trouble(), Some(&Trouble::Locked));
-    assert!(passes[1].ready.is_current(), "the other queue goes on");
+    assert!(passes[1].table.is_current(), "the other queue goes on");
     run(&other, "rollback").await;
     assert!(slow.pass().await.unwrap()[0].ready.is_current());
 }
@@ -93,8 +91,8 @@ async fn jobs_of_a_type_are_listed_in_every_state_even_if_its_name_is_odd() {
     run(&client, "insert into pgwake.jobs (job_type) values (E'\\x1b]0;x\\x07'), (E'\\x1b]0;x\\x08')")
         .await;
     let mut slow = SlowSampler::new(setup(&db));
-    let b = slow.pass().await.unwrap().remove(0);
-    let key = of(&b.ready, "mail").unwrap().key.clone();
+    let b = Sampler::connect(setup(&db)).await.unwrap().sample().await.unwrap().remove(0).groups;
+    let key = of(b.ready(), "mail").unwrap().key.clone();
     let mail = jobs(&mut slow, Some(key)).await;
     let states: Vec<_> = mail.iter().filter_map(|j| j.state).collect();
     let done = states.iter().filter(|s| **s == JobState::Done).count();
@@ -106,10 +104,10 @@ async fn jobs_of_a_type_are_listed_in_every_state_even_if_its_name_is_odd() {
     assert_eq!(mail[0].holder.as_deref(), Some("w"));
     // Two types that look the same on screen have different keys.
     let odd: Vec<_> =
-        b.ready.current().unwrap().types.iter().filter(|t| t.job_type.contains('␛')).collect();
+        b.ready().current().unwrap().types.iter().filter(|t| t.job_type.contains('␛')).collect();
     assert_eq!(odd.len(), 2);
     assert_eq!(jobs(&mut slow, Some(odd[0].key.clone())).await.len(), 1);
-    let failed = jobs(&mut slow, Some(of(&b.failed, "invoice").unwrap().key.clone())).await;
+    let failed = jobs(&mut slow, Some(of(b.failed(), "invoice").unwrap().key.clone())).await;
     let failed = failed.iter().find(|j| j.state == Some(JobState::Failed)).unwrap();
     assert_eq!(failed.error.as_deref(), Some("no such file"));
 }
@@ -189,64 +187,6 @@ async fn a_missing_job_an_invalid_id_and_an_unknown_queue_are_reported() {
     assert!(slow.answer(&Intent::Quit).await.is_none());
 }
 
-/// Runs a slow sampler in the background, with its expensive figures only once an hour.
-fn start(db: &Db) -> (Arc<EventBuffer>, mpsc::Sender<Intent>, watch::Sender<bool>, JoinHandle<()>) {
-    let events = Arc::new(EventBuffer::default());
-    let ((asks, intents), (stop, stopped)) = (mpsc::channel(4), watch::channel(false));
-    let mut setup = patient(db.conninfo());
-    setup.sampling.slow_interval = Duration::from_secs(3600);
-    let sampling = tokio::spawn(SlowSampler::new(setup).run(events.clone(), intents, stopped));
-    (events, asks, stop, sampling)
-}
-
-#[tokio::test]
-async fn a_type_that_changes_is_counted_again_between_full_passes() {
-    let db = migrated().await;
-    let client = db.connect().await;
-    run(&client, SOME).await;
-    let (events, _asks, stop, sampling) = start(&db);
-    let count = async |jobs: u64| loop {
-        if let Message::Backlog(b) = events.next().await
-            && of(&b.ready, "invoice").is_some_and(|t| t.jobs == jobs)
-        {
-            break *b;
-        }
-    };
-    let first = count(2).await;
-    run(&client, "insert into pgwake.jobs (job_type) values ('invoice')").await;
-    let began = Instant::now();
-    let next = tokio::time::timeout(10 * DEADLINE, count(3)).await.expect("new counts");
-    report_time("new counts", began.elapsed());
-    assert!(next.taken_at > first.taken_at);
-    assert_eq!(next.table, first.table, "the size of the table is read less often");
-    stop.send(true).unwrap();
-    sampling.await.unwrap();
-}
-
-#[tokio::test]
-async fn causes_of_jobs_that_were_retried_are_gone_before_the_next_full_pass() {
-    let db = migrated().await;
-    let client = db.connect().await;
-    let failed = "insert into pgwake.jobs (job_type, status, attempts, finished_at, last_error)
-                  select 'mail', 'failed', 5, now(), 'SMTP 421' from generate_series(1, 20)";
-    run(&client, failed).await;
-    let (events, _asks, stop, sampling) = start(&db);
-    let explained = async |jobs: u64| loop {
-        if let Message::Backlog(b) = events.next().await
-            && b.causes.value().is_some_and(|causes| causes.seen == jobs)
-        {
-            break;
-        }
-    };
-    explained(20).await;
-    run(&client, "update pgwake.jobs set status = 'ready', finished_at = null where id > 5").await;
-    let began = Instant::now();
-    tokio::time::timeout(10 * DEADLINE, explained(5)).await.expect("new causes");
-    report_time("new causes", began.elapsed());
-    stop.send(true).unwrap();
-    sampling.await.unwrap();
-}
-
 #[tokio::test]
 async fn the_slow_sampler_answers_requests_reconnects_and_stops_when_asked() {
     let db = migrated().await;
@@ -272,7 +212,7 @@ async fn the_slow_sampler_answers_requests_reconnects_and_stops_when_asked() {
     // Backlog figures arrive again once the sampler has reconnected.
     loop {
         if let Message::Backlog(b) = next().await
-            && b.ready.is_current()
+            && b.table.is_current()
         {
             break;
         }

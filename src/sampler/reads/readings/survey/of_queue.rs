@@ -31,7 +31,6 @@ pub(in crate::sampler) struct SurveyPass<'a> {
     pub now: DateTime<Utc>,
     /// Whether counting through the indexes has proved too slow.
     pub avoids_indexes: bool,
-    pub wants_done_rate: bool,
 }
 
 /// What has to come from the pages.
@@ -182,9 +181,7 @@ impl Survey {
             sweep.begin(extent?);
             let own: Vec<JobState> =
                 states.iter().copied().filter(|state| sweep.scan.finds(*state)).collect();
-            let follows_done = pass.wants_done_rate
-                && sweep.scan.finds(JobState::Done)
-                && states.contains(&JobState::Ready);
+            let follows_done = sweep.scan.finds(JobState::Done) && states.contains(&JobState::Ready);
             if own.is_empty() && !follows_done {
                 continue;
             }

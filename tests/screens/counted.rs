@@ -1,0 +1,64 @@
+//! The jobs of a scene by type and by cause. A test states them once, and they stay in the samples that follow.
+
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+
+use pgwake::model::{Backlog, ByType, Causes, JobGroups, JobState, Reading, Sample};
+use pgwake::tui::state::App;
+
+/// The figures of the slow pass read like its own.
+#[derive(Clone, Default)]
+pub struct Counted {
+    pub ready: Reading<ByType>,
+    pub scheduled: Reading<ByType>,
+    pub running: Reading<ByType>,
+    pub failed: Reading<ByType>,
+    pub done: Reading<ByType>,
+    pub cancelled: Reading<ByType>,
+    pub blocked: Reading<ByType>,
+    pub causes: Reading<Causes>,
+    pub slow: Backlog,
+}
+
+impl Deref for Counted {
+    type Target = Backlog;
+
+    fn deref(&self) -> &Backlog {
+        &self.slow
+    }
+}
+
+impl DerefMut for Counted {
+    fn deref_mut(&mut self) -> &mut Backlog {
+        &mut self.slow
+    }
+}
+
+impl Counted {
+    pub fn groups(&self) -> JobGroups {
+        let Self { ready, scheduled, running, failed, done, cancelled, blocked, causes, .. } = self.clone();
+        let by_type = [
+            (JobState::Ready, ready),
+            (JobState::Scheduled, scheduled),
+            (JobState::Running, running),
+            (JobState::Failed, failed),
+            (JobState::Done, done),
+            (JobState::Cancelled, cancelled),
+            (JobState::Blocked, blocked),
+        ];
+        JobGroups { by_type: by_type.into(), causes }
+    }
+
+    pub fn put_into_newest_sample(&self, app: &mut App) {
+        if let Some((sample, _)) = &mut app.world.queue_or_insert(&self.queue).sample {
+            *sample = Arc::new(Sample { groups: self.groups(), ..Sample::clone(sample) });
+        }
+    }
+}
+
+pub fn keep_groups(app: &App, sample: &mut Sample) {
+    let before = app.world.queue(&sample.queue).and_then(|queue| queue.sample.as_ref());
+    if let Some((before, _)) = before.filter(|_| sample.groups == JobGroups::default()) {
+        sample.groups = before.groups.clone();
+    }
+}
