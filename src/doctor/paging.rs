@@ -19,8 +19,11 @@ struct Gap {
 /// Empty if the table records all that a page needs. A library's table can't be changed, so its gaps are no warnings.
 pub(super) fn gaps(queue: &Queue) -> Vec<Check> {
     let ways = queue.ways();
-    let standing =
-        if ways.is_hand_written || ways.zone_doubt.is_some() { Standing::Warn } else { Standing::Pass };
+    let standing = if queue.profile().is_hand_written() || ways.zone_doubt.is_some() {
+        Standing::Warn
+    } else {
+        Standing::Pass
+    };
     let mut checks = Vec::new();
     for Gap { what, why, fix } in
         [of_waiting_jobs(queue, &ways), of_failures(queue, &ways)].into_iter().flatten()
@@ -46,7 +49,7 @@ fn of_waiting_jobs(queue: &Queue, ways: &Ways) -> Option<Gap> {
     Some(Gap {
         what: "stopped workers or late jobs in one check, and the exporter counts a wait only from its own start",
         why: queue.lack_of(Fact::Due)?.to_owned(),
-        fix: match ways.is_hand_written {
+        fix: match queue.profile().is_hand_written() {
             true => {
                 "add a column such as `created_at timestamptz default now()`, and name it in the profile"
             }
@@ -62,7 +65,7 @@ fn of_failures(queue: &Queue, ways: &Ways) -> Option<Gap> {
         return Some(Gap {
             what: "failing jobs, unless they pile up",
             why: "the table doesn't record that an attempt has failed".to_owned(),
-            fix: match ways.is_hand_written {
+            fix: match queue.profile().is_hand_written() {
                 true => {
                     "let the workers count attempts or store the error in a column, and name it in the profile"
                 }
@@ -80,7 +83,7 @@ fn of_failures(queue: &Queue, ways: &Ways) -> Option<Gap> {
     Some(Gap {
         what: "a rare type that always fails, or in one check for any failing jobs",
         why: "the table keeps no successes".to_owned(),
-        fix: match ways.is_hand_written {
+        fix: match queue.profile().is_hand_written() {
             true => {
                 "keep finished jobs for a while, with the time of their end, and page on pgwake metrics"
             }

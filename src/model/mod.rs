@@ -65,7 +65,7 @@ pub(crate) use {
     progress::{activity::*, last_hour::*, last_jobs::*, past::Past},
     samples::sample::*,
     samples::ways::*,
-    samples::{backlog::*, evidence::*, survey::*},
+    samples::{backlog::*, customs::*, evidence::*, survey::*},
     servers::{connection_state::*, doctor::*, fleet::*, libpq_keyword::*, server::*, session::*},
     teaching::lesson_script::*,
     teaching::{checklist::*, fault::*, lesson::*},

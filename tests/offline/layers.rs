@@ -470,6 +470,14 @@ fn only_the_estimator_makes_a_sample() {
     assert_eq!(samples_written(&all).len(), cases.len());
 }
 
+#[test]
+fn no_rule_asks_who_made_a_table() {
+    for (module, code) in sources() {
+        let is_rule = is_within(&module, "estimate") || is_within(&module, "diagnosis");
+        assert!(!is_rule || !code.contains("is_hand_written"), "{module}");
+    }
+}
+
 /// Where the findings ask which kind of queue it is, or read one of several sources of the same fact.
 fn sources_named(all: &Sources) -> Vec<String> {
     const EVIDENCE: [&str; 14] = [

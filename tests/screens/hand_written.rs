@@ -14,7 +14,12 @@ fn outbox(quiet_s: i64, change: impl FnOnce(&mut Sample)) -> App {
     let mut app = connected(setup());
     let mut s = quiet(END);
     let at = s.taken_at;
-    s.ways = Ways { is_foreign: true, is_hand_written: true, may_disconnect: true, ..Ways::default() };
+    s.ways = Ways {
+        is_foreign: true,
+        customs: pgwake::model::Customs::ALL,
+        may_disconnect: true,
+        ..Ways::default()
+    };
     s.ways.unrecorded.holders = true;
     s.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
     s.counts.ready = Reading::exact(quiet_s as u64, at);

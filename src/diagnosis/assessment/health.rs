@@ -164,7 +164,7 @@ fn why_wait_is_unknown(facts: Facts<'_>) -> Option<Trouble> {
 }
 
 fn are_due_times_null(facts: Facts<'_>) -> bool {
-    facts.sample.ways.is_hand_written
+    facts.sample.ways.customs.may_lack_due_times
         && facts.sample.counts.ready.exact_value().is_some_and(|jobs| *jobs > 0)
         && facts.sample.vitals.oldest_ready.current() == Some(&None)
 }
@@ -339,7 +339,7 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
         _ if any_ends && sample.ways.hides_retries => HIDDEN_RETRIES,
         _ if any_ends && shows_no_failure(sample) => Answer::NotRecorded("whether jobs succeed"),
         // Such a library shows a retry, but may delete a job that isn't tried again.
-        _ if sample.ways.lack_of_failures.is_some() && !sample.ways.is_hand_written => Answer::Idle,
+        _ if sample.ways.lack_of_failures.is_some() && !sample.ways.customs.keeps_failures => Answer::Idle,
         _ if any_ends => Answer::Yes("none fails".to_owned()),
         _ => Answer::Idle,
     }

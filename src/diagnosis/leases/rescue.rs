@@ -24,13 +24,13 @@ impl Facts<'_> {
         let ways = &self.sample.ways;
         match self.rescuer() {
             Some(rescuer) => rescuer == Rescuer::Claim,
-            None => ways.is_hand_written && !ways.lacks_lease_ends,
+            None => ways.customs.may_claim_expired_leases && !ways.lacks_lease_ends,
         }
     }
 
     /// Whether the application's workers are connected and take no job, although they would take these once their leases end.
     pub(super) fn do_workers_hang(&self) -> bool {
-        self.sample.ways.is_hand_written
+        self.sample.ways.customs.may_claim_expired_leases
             && self.may_claim_take_leases()
             && self.has_worker_session()
             && self.standstill().is_some()

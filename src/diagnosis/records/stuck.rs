@@ -66,7 +66,7 @@ fn comes_back_at_once(facts: Facts<'_>, lease: &Lease) -> bool {
     };
     let may_back_off =
         scheduled.more || scheduled.types.iter().any(|of| of.job_type == lease.job_type && of.retrying > 0);
-    has_many_attempts && !may_back_off && facts.sample.ways.is_hand_written
+    has_many_attempts && !may_back_off && facts.sample.ways.customs.may_restart_at_once
 }
 
 /// For how long several jobs have been stuck again and again. Whatever hands them out anew leaves them alone for at least

@@ -126,7 +126,7 @@ impl Waits {
             job_type: Some(of.job_type.clone()),
             count: Some(of.clone()),
             quality: ready.map_or(Quality::Exact, |ready| ready.quality_of(&of.key)),
-            do_retry_in_line: facts.sample.ways.is_hand_written && of.retrying * 2 > of.jobs,
+            do_retry_in_line: facts.sample.ways.customs.may_retry_in_line && of.retrying * 2 > of.jobs,
             queue: queue.place,
             jobs: of.jobs,
             seconds,

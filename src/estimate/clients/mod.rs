@@ -273,7 +273,7 @@ fn has_live_report(sample: &Sample) -> bool {
 /// Most tables have workers that know nothing of pgwake. Then an absent or empty list of workers is normal.
 fn explain_missing_reports(queue: &Queue, sample: &mut Sample, state: &mut ClientMemory) {
     state.has_had_reports |= sample.workers.current().is_some_and(|all| !all.is_empty());
-    if queue.profile().is_hand_written() && queue.channel().is_none() && sample.workers.is_current() {
+    if sample.ways.customs.may_only_poll && queue.channel().is_none() && sample.workers.is_current() {
         sample.vitals.fallback_share = not_applicable("no wake-up channel is known");
     }
     let expects_reports = state.has_had_reports || queue.profile().schema == OWN_SCHEMA;

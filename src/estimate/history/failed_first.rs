@@ -14,7 +14,7 @@ use crate::queue::{End, LISTED_JOBS, Outcome};
 impl History {
     /// `first_id` is that of the first ready job, if it's a number.
     pub(super) fn failed_first(&self, sample: &Sample, first_id: Option<i64>) -> Option<FailedFirst> {
-        if !self.ends.record.is_hand_written {
+        if !self.ends.record.customs.may_retry_in_line {
             return None;
         }
         let front = front_of_line(sample)?;

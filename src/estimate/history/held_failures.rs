@@ -13,7 +13,7 @@ use crate::queue::{End, Ends, LISTED_JOBS, Outcome};
 impl History {
     /// Such a row then waits for a retry, as far as the history goes. The counts and the actions still have it as held.
     pub(super) fn find_held_failures(&self, read: &mut Ends) {
-        if !read.record.is_hand_written {
+        if !read.record.customs.may_hold_failed_jobs {
             return;
         }
         let mut had_error = HashSet::new();

@@ -148,7 +148,7 @@ impl History {
             // A type whose successes are deleted has had everyday failures for as long as the others have succeeded.
             let are_failures_new =
                 own_s.is_none() && of_all_s.is_some_and(|seconds| first_failure_s < seconds);
-            return if record.is_hand_written || are_failures_new { of_all_s } else { own_s };
+            return if record.customs.deletes_types_alike || are_failures_new { of_all_s } else { own_s };
         }
         // Few ids are missing. A few old failures may still have outlived all successes of their time.
         Some(oldest.map_or(f64::INFINITY, |at| self.ago_s(at).max(FAILURES_ARE_OLD_S)))

@@ -232,7 +232,7 @@ impl History {
         // Behind a long backlog, a second range of rows is read.
         let has_gaps = ends.is_dense == Some(false) && (FEW_IDS..=ends.span.rows).contains(&ends.rows);
         let keeps_them = attempts.all.last_success_s.is_some_and(|seconds| seconds <= Attempts::LATELY_S);
-        ends.record.is_hand_written
+        ends.record.customs.keeps_all_successes_or_none
             && !ends.record.is_whole
             && has_gaps
             && keeps_them

@@ -141,7 +141,7 @@ fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
 fn gaps_in_the_ids_are_unused_ones_only_while_successes_stay() {
     for (apart_s, are_unused) in [(5.0, true), (0.1, false)] {
         let mut read = read(&ends(30, Outcome::Succeeded, 0.0, apart_s), NOW, ROWS, None);
-        read.record = Record { is_hand_written: true, is_whole: false, ..read.record };
+        read.record = Record { customs: crate::model::Customs::ALL, is_whole: false, ..read.record };
         read.is_dense = Some(false);
         let history = History::new(read);
         assert_eq!(history.has_unused_ids(&attempts(&history)), are_unused, "{apart_s}");
@@ -152,7 +152,7 @@ fn gaps_in_the_ids_are_unused_ones_only_while_successes_stay() {
 fn a_held_row_fails_once_when_it_gains_an_error() {
     let with_errors = |now: f64, waiting: &[i64], held: &[i64]| {
         let mut read = read(&[], now, ROWS, None);
-        read.record.is_hand_written = true;
+        read.record.customs = crate::model::Customs::ALL;
         read.types[0].with_old_error = waiting.to_vec();
         read.types[0].held_with_error =
             held.iter().map(|job| end(*job, Outcome::RunsAgain, NOW - 60.0)).collect();
@@ -406,7 +406,7 @@ fn a_named_queue_has_a_share_although_none_of_its_types_has_enough_failures() {
 fn failed_first(ages_s: &[f64], later_attempts: i64) -> Option<crate::model::FailedFirst> {
     let read_with = |attempts, now| {
         let mut read = read(&[], now, ROWS, None);
-        read.record.is_hand_written = true;
+        read.record.customs = crate::model::Customs::ALL;
         for (job, age_s) in (0..).zip(ages_s) {
             let due = Some(NOW - age_s);
             read.types[0].retried.push(End {

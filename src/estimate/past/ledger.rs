@@ -207,8 +207,9 @@ impl Ledger {
                     Some(_) => {}
                     None => {
                         known.deaths.undated += 1;
-                        if let Some(at) =
-                            end.due.filter(|at| read.record.is_hand_written && *at <= read.now)
+                        if let Some(at) = end
+                            .due
+                            .filter(|at| read.record.customs.dates_failures_by_creation && *at <= read.now)
                         {
                             let sums = EndSums { by_creation: 1, ..sums_of(end, at, false) };
                             add_to(&mut known.deaths.settled, &sums, read.now);

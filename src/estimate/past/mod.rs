@@ -150,7 +150,7 @@ impl Remembered {
         let shows_successes_since = self.shown.as_ref().and_then(Ledger::shows_successes_since);
         let mut new_past = None;
         if has_news && let Some(ledger) = &self.shown {
-            let has_all = sample.ways.is_hand_written
+            let has_all = sample.ways.customs.keeps_all_successes_or_none
                 || sample.activity.attempts.current().is_some_and(|it| it.has_all_successes);
             let past = new_past.insert(ledger.past(now, has_all));
             self.successes.add_past(sample, past, shows_successes_since);

@@ -1,6 +1,7 @@
 //! All figures of a queue at one time.
 
 pub(super) mod backlog;
+pub(super) mod customs;
 pub(super) mod evidence;
 pub(super) mod missed_read;
 pub(super) mod named_queues;

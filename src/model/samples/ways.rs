@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::model::{JobAction, Served};
+use crate::model::{Customs, JobAction, Served};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -13,9 +13,8 @@ pub struct Ways {
     pub library: Option<String>,
     /// Whether the table is somebody else's, so that workers may never report to pgwake.
     pub is_foreign: bool,
-    /// Whether the user's application made the table.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_hand_written: bool,
+    #[serde(skip_serializing_if = "Customs::is_none")]
+    pub customs: Customs,
     /// Whether each new job that is due sends a wake-up.
     pub always_wakes: bool,
     #[serde(skip_serializing_if = "Served::is_table")]

@@ -262,6 +262,10 @@ impl Profile {
         self.is_of_application() && self.schema != "pgwake"
     }
 
+    pub(crate) fn customs(&self) -> crate::model::Customs {
+        if self.is_hand_written() { crate::model::Customs::ALL } else { Default::default() }
+    }
+
     /// Sets the time after which the library takes a running job for lost. Returns whether it has such a time.
     pub(crate) fn set_rescue_after(&mut self, seconds: u64) -> bool {
         let Form::Sql(library) = &mut self.form else { return false };

@@ -1,6 +1,8 @@
 //! Keys and words that were renamed, moved or left out.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
+
+use crate::model::Customs;
 
 /// How a cause begins if a person gave its jobs up. Some libraries have the note behind an exception's name.
 const GIVE_UP_NOTES: [&str; 3] =
@@ -27,6 +29,11 @@ pub(in crate::recording) fn rename_in_sample_line(line: &mut Value) {
 }
 
 pub(super) fn upgrade_sample(sample: &mut Value) {
+    if let Some(Value::Object(ways)) = sample.get_mut("ways")
+        && ways.remove("is_hand_written") == Some(Value::Bool(true))
+    {
+        ways.insert("customs".to_owned(), json!(Customs::ALL));
+    }
     for lease in objects(sample, "/leases/value/0") {
         rename(lease, "seen_since", "since");
     }

@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 
-use crate::model::{Fault, JobState, Message, Proof, Sample};
+use crate::model::{Customs, Fault, JobState, Message, Proof, Sample};
 use crate::recording::read;
 
 const AT: &str = "2026-01-01T00:00:00Z";
@@ -61,6 +61,26 @@ fn a_sample_without_groups_gets_none_if_others_have_their_own() {
     let own = json!({ "groups": { "by_type": { "ready": reading(json!({ "types": [], "seen": 0, "more": false })) } } });
     let events = events(&[sample(own), backlog(), sample(json!({}))]);
     assert!(as_sample(&events[0]).groups.causes.is_unread() && as_sample(&events[2]).groups.is_unread());
+}
+
+#[test]
+fn a_hand_written_table_has_all_customs_and_a_library_none() {
+    let events =
+        events(&[sample(json!({ "ways": { "is_hand_written": true } })), sample(json!({ "ways": {} }))]);
+    assert_eq!([0, 1].map(|at| as_sample(&events[at]).ways.customs), [Customs::ALL, Customs::default()]);
+}
+
+#[test]
+fn the_done_jobs_of_a_backlog_join_the_groups_that_a_sample_has() {
+    let of = |jobs: u64| reading(json!({ "types": [], "seen": jobs, "more": false }));
+    let own = || sample(json!({ "groups": { "by_type": { "ready": of(2) } } }));
+    let events = events(&[
+        own(),
+        event(json!({ "Backlog": { "queue": "jobs", "ready": of(1), "done": of(7) } })),
+        own(),
+    ]);
+    let seen = |state| as_sample(&events[2]).groups.jobs_in(state).value().unwrap().seen;
+    assert_eq!([JobState::Ready, JobState::Done].map(seen), [2, 7]);
 }
 
 #[test]

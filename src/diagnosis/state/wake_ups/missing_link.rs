@@ -310,7 +310,8 @@ fn reports_idle_listener(facts: Facts<'_>, is_silent: bool) -> bool {
         && facts.waits().longest_s >= PICK_UP_S
         && facts.sample.live_reports().any(|w| sleeps(facts, w));
     // On a hand-written table, a worker polls until it has heard a wake-up.
-    let polls = |worker: &WorkerRow| facts.sample.ways.is_hand_written && worker.counters.wakeups == 0;
+    let polls =
+        |worker: &WorkerRow| facts.sample.ways.customs.may_only_poll && worker.counters.wakeups == 0;
     let listens = facts.sample.live_reports().any(|worker| !worker.uses_sql() && !polls(worker));
     listens && may_claim(facts) && (is_unannounced || are_idle)
 }

@@ -25,7 +25,7 @@ impl Queue {
         Ways {
             library: self.library_name().map(str::to_owned),
             is_foreign: habits.is_foreign,
-            is_hand_written: self.profile().is_hand_written(),
+            customs: self.profile().customs(),
             always_wakes: self.inner.library.always_wakes,
             retry_adds_row: habits.retry_adds_row,
             hides_retries: habits.hides_retries,

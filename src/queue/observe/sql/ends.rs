@@ -35,9 +35,8 @@ pub(crate) struct Record {
     pub has_failed_jobs: bool,
     /// Whether it has only the last runs of recurring jobs. They show that a type fails, and say nothing about the queue.
     pub only_last_runs: bool,
-    /// Whether it's an application's own table. That deletes the successes of all types alike, and a failure without a time
-    /// counts from its job's creation.
-    pub is_hand_written: bool,
+    /// Those of the queue's `Ways`.
+    pub customs: crate::model::Customs,
 }
 
 /// One way to read the ends.
@@ -59,7 +58,7 @@ impl LibraryBuilder<'_> {
         let of_lists = Record {
             may_delete: true,
             has_failed_jobs: self.lists_failed_jobs(missing),
-            is_hand_written: self.p.is_hand_written(),
+            customs: self.p.customs(),
             ..Record::default()
         };
         let mut all = Vec::new();

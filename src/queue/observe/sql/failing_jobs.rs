@@ -137,7 +137,7 @@ impl LibraryBuilder<'_> {
     /// The condition for a row with an error, in an application's table that marks its running jobs.
     fn may_fail_while_held(&self, missing: &MissingFigures) -> Option<String> {
         let holds = self.has_state_in_table(JobState::Running) && !missing.lacks_state(JobState::Running);
-        let error = self.l.job.error.as_ref().filter(|_| self.p.is_hand_written() && holds)?;
+        let error = self.l.job.error.as_ref().filter(|_| self.p.customs().may_hold_failed_jobs && holds)?;
         Some(format!("({error})::text not in ('', 'null', '[]', '{{}}')"))
     }
 

@@ -73,7 +73,7 @@ impl LibraryBuilder<'_> {
     /// In an application's table, a failure without a time counts from its job's creation.
     fn death_time(&self) -> String {
         let ended = self.ended(JobState::Failed);
-        match self.l.job.created_at.as_ref().filter(|_| self.p.is_hand_written()) {
+        match self.l.job.created_at.as_ref().filter(|_| self.p.customs().dates_failures_by_creation) {
             Some(created) => format!("coalesce({ended}, {})", self.finite(Some(created))),
             None => ended,
         }
