@@ -63,42 +63,32 @@ mod estimate;
 mod search;
 
 // Only the tests and the benchmarks can reach these.
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod demo;
-#[cfg(feature = "internals")]
-pub mod demo;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod diagnosis;
-#[cfg(feature = "internals")]
-pub mod diagnosis;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod doctor;
-#[cfg(feature = "internals")]
-pub mod doctor;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod export;
-#[cfg(feature = "internals")]
-pub mod export;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod operations;
-#[cfg(feature = "internals")]
-pub mod operations;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod recording;
-#[cfg(feature = "internals")]
-pub mod recording;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod sampler;
-#[cfg(feature = "internals")]
-pub mod sampler;
-#[cfg(not(feature = "internals"))]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod text;
-#[cfg(feature = "internals")]
-pub mod text;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 mod tui;
-#[cfg(feature = "internals")]
-pub mod tui;
 
 // Compiles the manual's example.
 #[cfg(doctest)]

@@ -71,11 +71,5 @@ pub fn open_private_log(path: &Path) -> io::Result<File> {
         })?;
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     }
-    let file = File::options().create(true).append(true).mode(0o600).open(path)?;
-    let about = file.metadata()?;
-    // files from older versions may be readable by others
-    if about.is_file() && about.uid() == geteuid().as_raw() && about.mode() & 0o777 != 0o600 {
-        file.set_permissions(Permissions::from_mode(0o600))?;
-    }
-    Ok(file)
+    File::options().create(true).append(true).mode(0o600).open(path)
 }

@@ -1,6 +1,6 @@
-//! The settings of a worker.
-
-// The rest is for the program: the configuration file, and the keys of the dashboard.
+//! All settings: those of a worker, the configuration file, and the keys of the dashboard.
+//!
+//! **For an embedder:** the [`WorkerSettings`]. The rest is internal.
 
 #[cfg(feature = "program")]
 mod file;
@@ -12,10 +12,9 @@ pub(crate) mod ignore;
 mod key_names;
 #[cfg(feature = "program")]
 mod keymap;
-#[cfg(all(feature = "program", not(feature = "internals")))]
+#[cfg(feature = "program")]
+#[cfg_attr(feature = "internals", visibility::make(pub))]
 pub(crate) mod keys;
-#[cfg(feature = "internals")]
-pub mod keys;
 #[cfg(feature = "program")]
 pub(crate) mod limits;
 mod limits_table;

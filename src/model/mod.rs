@@ -1,21 +1,21 @@
-//! What a worker reports.
-
-// Data types that all modules share. They do no I/O and read no clock.
-//
-// The part that talks to PostgreSQL sends a `Message` to the screen, and the screen sends an `Intent` back. Nothing
-// else connects the two.
-//
-// * `values`: readings, times and limited lists.
-// * `samples`: all figures of a queue at one time.
-// * `progress`: how jobs have ended, lately and in the past.
-// * `jobs`: sets and lists of jobs, and the terms of a search.
-// * `workers`: workers, with their leases, steps and connections.
-// * `servers`: servers, their sessions, pgwake's own connections, and the checkup.
-// * `actions`: what a person can change, and the questions before that.
-// * `messages`: messages for the screen, intents from it, and the events of a worker.
-// * `teaching`: the demo's lessons and faults.
-// * `roster`: the state of each worker, since when, and the evidence.
-// * `constants`: the times and counts that decide a level.
+//! The plain data that all modules share. It does no I/O and reads no clock.
+//!
+//! **For an embedder:** what a worker reports, which is an [`Event`]. The rest is internal.
+//!
+//! The part that talks to PostgreSQL sends a `Message` to the screen, and the screen sends an `Intent` back. Nothing
+//! else connects the two.
+//!
+//! * `values`: readings, times and limited lists.
+//! * `samples`: all figures of a queue at one time.
+//! * `progress`: how jobs have ended, lately and in the past.
+//! * `jobs`: sets and lists of jobs, and the terms of a search.
+//! * `workers`: workers, with their leases, steps and connections.
+//! * `servers`: servers, their sessions, pgwake's own connections, and the checkup.
+//! * `actions`: what a person can change, and the questions before that.
+//! * `messages`: messages for the screen, intents from it, and the events of a worker.
+//! * `teaching`: the demo's lessons and faults.
+//! * `roster`: the state of each worker, since when, and the evidence.
+//! * `constants`: the times and counts that decide a level.
 
 mod actions;
 pub(crate) mod constants;

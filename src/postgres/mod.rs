@@ -1,9 +1,9 @@
-//! The connection to PostgreSQL, and its errors.
-
-// Connections to PostgreSQL: connection strings, TLS, sessions, LISTEN, and errors.
-//
-// Waking a thread is costly. So all regular reads share one `tick`, and sockets rest (`resting`): a second's wake-ups cost one read, and
-// so do the answers to a pass. A dropped session still ends properly, and a runtime waits for that (`connection`).
+//! Connections to PostgreSQL: connection strings, TLS, sessions, LISTEN, and errors.
+//!
+//! **For an embedder:** the [`Conninfo`], and the errors of a connection. The rest is internal.
+//!
+//! Waking a thread is costly. So all regular reads share one `tick`, and sockets rest (`resting`): a second's wake-ups cost one read, and
+//! so do the answers to a pass. A dropped session still ends properly, and a runtime waits for that (`connection`).
 
 mod backoff;
 mod connect;

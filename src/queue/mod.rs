@@ -1,21 +1,22 @@
-//! Jobs, and the tables that hold them.
-
-// Reads and changes the tables that hold jobs. All SQL on them is here. Times are compared by the server's clock only.
-//
-// Each folder has one job, and its `mod.rs` lists what it offers. All may use `profile` (what describes a table), `statement` (builds
-// and runs one), `sql` (shared pieces of statements), `plans` and `row_security`.
-//
-// | folder | job | may also use |
-// |---|---|---|
-// | `discover` | lists, recognizes and opens queues | `observe` |
-// | `observe` | every read for figures, lists and evidence | |
-// | `act` | release, retry, give up, run now, pause | `observe` |
-// | `work` | enqueue, claim, finish, heartbeats, pruning | |
-// | `schema` | migrations and roles | |
-// | `faults` | trouble for throwaway servers | any |
-//
-// `tests/offline/layers.rs` checks this, also for methods of `Queue` and stored statements. The sampler uses none of the four
-// folders that write. The worker uses nothing from `discover/recognize`, though opening a queue does.
+//! Reads and changes the tables that hold jobs. All SQL on them is here.
+//!
+//! **For an embedder:** a [`Job`], and the [`profile`] of its table. The rest is internal.
+//!
+//! Times are compared by the server's clock only.
+//! Each folder has one job, and its `mod.rs` lists what it offers. All may use `profile` (what describes a table), `statement` (builds
+//! and runs one), `sql` (shared pieces of statements), `plans` and `row_security`.
+//!
+//! | folder | job | may also use |
+//! |---|---|---|
+//! | `discover` | lists, recognizes and opens queues | `observe` |
+//! | `observe` | every read for figures, lists and evidence | |
+//! | `act` | release, retry, give up, run now, pause | `observe` |
+//! | `work` | enqueue, claim, finish, heartbeats, pruning | |
+//! | `schema` | migrations and roles | |
+//! | `faults` | trouble for throwaway servers | any |
+//!
+//! `tests/offline/layers.rs` checks this, also for methods of `Queue` and stored statements. The sampler uses none of the four
+//! folders that write. The worker uses nothing from `discover/recognize`, though opening a queue does.
 
 mod act;
 mod discover;

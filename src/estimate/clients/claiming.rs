@@ -1,7 +1,7 @@
 //! Tells a session that a worker keeps for its claims from one that's meant to end: that of one poll, or a pool's spare.
 //!
 //! A session is taken for a spare if it was idle for long, or if its client kept another. That doesn't apply while the server
-//! itself has ended a session, which PostgreSQL counts from version 14.
+//! itself has ended a session.
 //!
 //! A claim inside a transaction is rarely seen, because the COMMIT follows at once. So a session that keeps running
 //! transactions is followed as a possible worker's. Once it's seen to claim, each of its transactions counts as a claim.

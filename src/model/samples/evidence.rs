@@ -21,7 +21,7 @@ pub mod bounds {
 pub struct LockWait {
     /// Such as `table pgwake.jobs (AccessExclusiveLock)`, `a row` or `NOTIFY commit lock`.
     pub what: String,
-    /// Length of the wait. Unknown before PostgreSQL 14.
+    /// Length of the wait.
     pub seconds: Option<f64>,
     /// Pids of the blockers (`pg_blocking_pids`).
     pub by: Vec<i32>,

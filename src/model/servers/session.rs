@@ -67,7 +67,7 @@ pub struct NotifyLock {
     pub committing_s: Option<f64>,
     /// This role may not see the activity of the holder.
     pub hidden: bool,
-    /// Longest wait in seconds. Unknown before PostgreSQL 14.
+    /// Longest wait in seconds.
     pub longest: Option<f64>,
     /// Pids, longest wait first.
     pub waiting: Vec<i32>,
