@@ -3,7 +3,6 @@
 //! 1. The hour is cut into stretches of 5 s. Each end adds a done or a failed job to its stretch and its type, and each due time
 //!    an arrival.
 //! 2. The backlog and its age are counted back from the jobs that wait now, and the running jobs from their starts and ends.
-//! 3. Failures began where they lead the successes by the most, going back in time.
 //!
 //! What the rows can't show stays unknown.
 //!
@@ -11,35 +10,120 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use super::failing_since::HOUR_S;
 use super::jobs::logged_failures;
 use super::recent::start;
 use super::{History, time};
-use crate::estimate::relapse::{Ended, HEALTHY_FOR_S, start_of_relapse};
-use crate::model::constants::{FEW_FAILED, JUST_NOW_S, LAST_JOBS};
-use crate::model::{FailingSince, Rebuilt, Stretch, Tally, TypeHour, TypeStretch};
+use crate::model::{Rebuilt, Stretch, TypeHour, TypeStretch};
 use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, OpenJobs, Outcome};
 
-const HOUR_S: f64 = Stretch::IN_AN_HOUR as f64 * Stretch::SECONDS;
-/// Where successes leave no trace, failures belong together if they're at most this many seconds apart.
-const TOGETHER_S: f64 = 120.0;
-/// The beginning of their failures is found for this many types.
-const FAILING_TYPES: usize = 5;
-/// The job with this rank by age stands for the retried jobs, so that one or two old stragglers don't.
-const RANK: usize = 3;
+/// What happened in one stretch.
+#[derive(Clone, Copy, Default)]
+struct Moves {
+    arrived: u64,
+    done: u64,
+    failed: u64,
+    /// The jobs that joined the line, and those that left it.
+    became_due: u64,
+    left_line: u64,
+    runs_begun: u64,
+    runs_ended: u64,
+    /// Of the jobs that left the line, how long ago the first became due.
+    first_due_s: f64,
+}
 
-/// The number of jobs in each stretch of the hour.
-#[derive(Clone)]
-struct Counts(Vec<u64>);
+struct Hour {
+    /// The newest first.
+    stretches: Vec<Moves>,
+    /// By job, how long ago it was first known to be there.
+    first_seen_s: HashMap<i64, f64>,
+    /// These two are about now.
+    waiting: u64,
+    longest_wait_s: f64,
+}
 
-impl Counts {
+/// How many seconds back the rows show each figure.
+struct Reach {
+    jobs_s: f64,
+    done_s: f64,
+    failed_s: f64,
+    runs_s: f64,
+}
+
+impl Hour {
     fn new() -> Self {
-        Self(vec![0; Stretch::IN_AN_HOUR])
+        let stretches = vec![Moves::default(); Stretch::IN_AN_HOUR];
+        Self { stretches, first_seen_s: HashMap::new(), waiting: 0, longest_wait_s: 0.0 }
     }
 
-    fn add(&mut self, ago_s: f64) {
-        if let Some(count) = self.0.get_mut((ago_s.max(0.0) / Stretch::SECONDS) as usize) {
-            *count += 1;
+    /// What happened before the hour is left out.
+    fn at(&mut self, ago_s: f64, add: impl FnOnce(&mut Moves)) {
+        if let Some(moves) = self.stretches.get_mut((ago_s.max(0.0) / Stretch::SECONDS) as usize) {
+            add(moves);
         }
+    }
+
+    fn note_job(&mut self, job: i64, ago_s: f64) {
+        let known_s = self.first_seen_s.entry(job).or_insert(ago_s);
+        *known_s = known_s.max(ago_s);
+    }
+
+    fn add_end(&mut self, history: &History, end: &End) {
+        let (ended_s, started_s) = (history.ago_s(time(end)), history.ago_s(start(end)));
+        self.at(ended_s, |moves| if end.has_failed() { moves.failed += 1 } else { moves.done += 1 });
+        let due_at = end.due.filter(|_| end.outcome != Outcome::WaitsForRetry);
+        self.note_job(end.job, due_at.map_or(started_s, |at| history.ago_s(at)));
+        if let Some(at) = due_at.filter(|at| *at <= start(end)) {
+            let due_s = history.ago_s(at);
+            self.at(due_s, |moves| moves.became_due += 1);
+            self.at(started_s, |moves| {
+                moves.left_line += 1;
+                moves.first_due_s = moves.first_due_s.max(due_s);
+            });
+        }
+        if let Some(at) = end.started {
+            self.at(history.ago_s(at), |moves| moves.runs_begun += 1);
+            self.at(ended_s, |moves| moves.runs_ended += 1);
+        }
+    }
+
+    /// The open jobs come last, because they complete the arrivals.
+    fn add_open_jobs(&mut self, open: &OpenJobs) {
+        for job in &open.jobs {
+            self.note_job(job.job, job.due_s);
+            if job.is_ready {
+                self.at(job.due_s, |moves| moves.became_due += 1);
+                self.waiting += 1;
+                self.longest_wait_s = self.longest_wait_s.max(job.due_s);
+            }
+        }
+        for ago_s in std::mem::take(&mut self.first_seen_s).into_values() {
+            self.at(ago_s, |moves| moves.arrived += 1);
+        }
+    }
+
+    /// Up to the last stretch that has a job.
+    fn count_back(&self, reach: &Reach) -> Vec<Stretch> {
+        let (mut waiting, mut running, mut oldest_due_s) = (self.waiting, 0, self.longest_wait_s);
+        let mut stretches = Vec::new();
+        for (at, moves) in self.stretches.iter().enumerate() {
+            let from_s = at as f64 * Stretch::SECONDS;
+            let has_jobs = from_s < reach.jobs_s;
+            stretches.push(Stretch {
+                arrived: has_jobs.then_some(moves.arrived),
+                done: (from_s < reach.done_s).then_some(moves.done),
+                failed: (from_s < reach.failed_s).then_some(moves.failed),
+                waiting: has_jobs.then_some(waiting),
+                oldest_s: has_jobs.then_some((oldest_due_s - from_s).max(0.0) as u64),
+                running: (from_s < reach.runs_s).then_some(running),
+            });
+            oldest_due_s = oldest_due_s.max(moves.first_due_s);
+            running = (running + moves.runs_ended).saturating_sub(moves.runs_begun);
+            waiting = (waiting + moves.left_line).saturating_sub(moves.became_due);
+        }
+        let has_any = |s: &Stretch| [s.arrived, s.done, s.failed, s.waiting].iter().any(|n| *n > Some(0));
+        stretches.truncate(stretches.iter().rposition(has_any).map_or(0, |last| last + 1));
+        stretches
     }
 }
 
@@ -48,72 +132,25 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     let history = ends.map(History::new);
     let reach_s = history.as_ref().and_then(History::reach_s).map_or(HOUR_S, |seconds| seconds.min(HOUR_S));
     let done_reach_s = history.as_ref().and_then(History::done_reach_s).map(|seconds| seconds.min(reach_s));
-    let [mut arrived, mut done, mut failed, mut due, mut started] = [(); 5].map(|()| Counts::new());
-    let (mut run_starts, mut run_ends) = (Counts::new(), Counts::new());
-    // Of the jobs that started in each stretch, how long ago the first became due.
-    let mut first_due_s = vec![0.0_f64; Stretch::IN_AN_HOUR];
-    let mut first_seen: HashMap<i64, f64> = HashMap::new();
-    let mut note = |job: i64, ago_s: f64| {
-        let known_s = first_seen.entry(job).or_insert(ago_s);
-        *known_s = known_s.max(ago_s);
-    };
+    let mut hour = Hour::new();
     if let Some(history) = &history {
         for end in history.ends.types.iter().flat_map(|of| history.dated_ends(of)) {
-            (if end.has_failed() { &mut failed } else { &mut done }).add(history.ago_s(time(end)));
-            let due_at = end.due.filter(|_| end.outcome != Outcome::WaitsForRetry);
-            note(end.job, history.ago_s(due_at.unwrap_or(start(end))));
-            if let Some(at) = due_at.filter(|at| *at <= start(end)) {
-                due.add(history.ago_s(at));
-                started.add(history.ago_s(start(end)));
-                if let Some(due_s) =
-                    first_due_s.get_mut((history.ago_s(start(end)) / Stretch::SECONDS) as usize)
-                {
-                    *due_s = due_s.max(history.ago_s(at));
-                }
-            }
-            if let Some(at) = end.started {
-                run_starts.add(history.ago_s(at));
-                run_ends.add(history.ago_s(time(end)));
-            }
+            hour.add_end(history, end);
         }
     }
-    let mut waiting = 0;
-    let mut longest_wait_s: f64 = 0.0;
-    for job in &open.jobs {
-        note(job.job, job.due_s);
-        if job.is_ready {
-            due.add(job.due_s);
-            waiting += 1;
-            longest_wait_s = longest_wait_s.max(job.due_s);
-        }
-    }
-    for ago_s in first_seen.into_values() {
-        arrived.add(ago_s);
-    }
-    // Without the finished jobs, only those that still wait are known.
-    let jobs_reach_s = done_reach_s.unwrap_or(0.0).max(longest_wait_s.min(reach_s));
+    hour.add_open_jobs(open);
     let lacks_failures = history.as_ref().is_some_and(History::lacks_failures);
-    let shows_failures = history.is_some() && (!lacks_failures || failed.0.iter().any(|jobs| *jobs > 0));
-    let has_runs = run_ends.0.iter().any(|jobs| *jobs > 0) && !open.is_cut;
-    let (mut running, mut oldest_due_s) = (0, longest_wait_s);
-    let mut stretches = Vec::new();
-    for (at, first_due_s) in first_due_s.into_iter().enumerate() {
-        let from_s = at as f64 * Stretch::SECONDS;
-        let has_jobs = from_s < jobs_reach_s && !open.is_cut;
-        stretches.push(Stretch {
-            arrived: has_jobs.then_some(arrived.0[at]),
-            done: (Some(from_s) < done_reach_s).then_some(done.0[at]),
-            failed: (shows_failures && from_s < reach_s).then_some(failed.0[at]),
-            waiting: has_jobs.then_some(waiting),
-            oldest_s: has_jobs.then_some((oldest_due_s - from_s).max(0.0) as u64),
-            running: (has_runs && Some(from_s) < done_reach_s).then_some(running),
-        });
-        oldest_due_s = oldest_due_s.max(first_due_s);
-        running = (running + run_ends.0[at]).saturating_sub(run_starts.0[at]);
-        waiting = (waiting + started.0[at]).saturating_sub(due.0[at]);
-    }
-    let has_any = |s: &Stretch| [s.arrived, s.done, s.failed, s.waiting].iter().any(|n| *n > Some(0));
-    stretches.truncate(stretches.iter().rposition(has_any).map_or(0, |last| last + 1));
+    let shows_failures =
+        history.is_some() && (!lacks_failures || hour.stretches.iter().any(|it| it.failed > 0));
+    let has_runs = hour.stretches.iter().any(|it| it.runs_ended > 0) && !open.is_cut;
+    let done_s = done_reach_s.unwrap_or(0.0);
+    let stretches = hour.count_back(&Reach {
+        // Without the finished jobs, only those that still wait are known.
+        jobs_s: if open.is_cut { 0.0 } else { done_s.max(hour.longest_wait_s.min(reach_s)) },
+        done_s,
+        failed_s: if shows_failures { reach_s } else { 0.0 },
+        runs_s: if has_runs { done_s } else { 0.0 },
+    });
     let better = history.as_ref().and_then(|history| history.ends.gap.clone());
     Rebuilt {
         types: history.as_ref().map_or_else(Vec::new, History::hours_of_types),
@@ -153,7 +190,7 @@ impl History {
     }
 
     /// The attempts of a type whose ends are known.
-    fn dated_ends<'a>(&self, of: &'a EndsOfType) -> impl Iterator<Item = &'a End> {
+    pub(super) fn dated_ends<'a>(&self, of: &'a EndsOfType) -> impl Iterator<Item = &'a End> {
         let record = self.ends.record;
         let logged = of.logged.iter().filter(move |end| end.has_failed() || !record.lacks_end_times);
         let retried = of.retried.iter().filter(move |end| {
@@ -187,80 +224,5 @@ impl History {
         let retried =
             self.ends.types.iter().flat_map(|of| &of.retried).filter(|end| !self.is_first_attempt(end));
         retried.map(|end| end.due.map_or(HOUR_S, |created| self.ago_s(created))).max_by(f64::total_cmp)
-    }
-
-    /// For the queue, and for the types that failed last.
-    fn failing(&self, reach_s: f64, done_reach_s: Option<f64>) -> Vec<FailingSince> {
-        let all = &self.ends.types;
-        let mut found = Vec::from_iter(self.failing_since(all, reach_s, done_reach_s));
-        // The read has the types that failed last first.
-        for of in all.iter().take(FAILING_TYPES) {
-            if let Some(since) = self.failing_since(std::slice::from_ref(of), reach_s, done_reach_s) {
-                found.push(FailingSince { job_type: Some(of.job_type.clone()), ..since });
-            }
-        }
-        found.sort_by(|a, b| a.job_type.cmp(&b.job_type));
-        found
-    }
-
-    /// Goes back in time to where failures lead successes by the most.
-    fn failing_since(
-        &self,
-        types: &[EndsOfType],
-        reach_s: f64,
-        done_reach_s: Option<f64>,
-    ) -> Option<FailingSince> {
-        let mut ends: Vec<&End> = types.iter().flat_map(|of| self.dated_ends(of)).collect();
-        ends.sort_by(|a, b| time(b).total_cmp(&time(a)));
-        let relapse = start_of_relapse(ends.iter().map(|end| {
-            let failed = u64::from(end.has_failed());
-            Ended { at: time(end), jobs: Tally { failed, succeeded: 1 - failed } }
-        }));
-        if let Some(start) = relapse {
-            ends.retain(|end| !end.has_failed() || time(end) > start - HEALTHY_FOR_S);
-        }
-        let (mut lead, mut best, mut since_s) = (0, 0, None::<f64>);
-        let mut is_first_attempt = true;
-        let known_s = match done_reach_s {
-            Some(seconds) if seconds >= HOUR_S => self.oldest_success_s().unwrap_or(0.0).max(HOUR_S),
-            seconds => seconds.unwrap_or(reach_s),
-        };
-        for end in &ends {
-            let ago_s = self.ago_s(time(end));
-            let is_apart = since_s.is_some_and(|since_s| ago_s - since_s > TOGETHER_S);
-            // Only failures that reach the edge of the hour are followed beyond it.
-            let is_over = ago_s > HOUR_S && (since_s.is_none() || best - lead >= LAST_JOBS as i64);
-            if ago_s > known_s || is_over || done_reach_s.is_none() && is_apart {
-                break;
-            }
-            lead += if end.has_failed() { 1 } else { -1 };
-            if lead > best {
-                (best, since_s) = (lead, Some(ago_s));
-                is_first_attempt = self.is_first_attempt(end);
-            }
-        }
-        let since_s = since_s?;
-        let successes = ends.iter().filter(|end| !end.has_failed());
-        // If some jobs succeed anyway, a few successes at the end of the rows don't show that it was better before.
-        let do_some_succeed = successes.clone().any(|end| self.ago_s(time(end)) < since_s);
-        let may_be_chance = do_some_succeed && best - lead < FEW_FAILED as i64;
-        let success_s = successes.map(|end| self.ago_s(time(end))).find(|ago_s| *ago_s >= since_s);
-        // A row keeps only the time of its last attempt. The first one wasn't before the job was created.
-        let mut retried: Vec<f64> = Vec::new();
-        for end in types.iter().flat_map(|of| &of.retried).filter(|end| end.attempts >= 2) {
-            retried.extend(end.due.map(|created| self.ago_s(created)));
-        }
-        retried.sort_by(|a, b| b.total_cmp(a));
-        let tried_s = retried.get(RANK - 1).or(retried.last()).copied().unwrap_or(0.0);
-        let began_s = tried_s.min(success_s.unwrap_or(f64::INFINITY)).max(since_s);
-        let is_overwritten =
-            !is_first_attempt && success_s.is_none_or(|ago_s| ago_s - began_s > JUST_NOW_S);
-        Some(FailingSince {
-            job_type: None,
-            since_s: began_s,
-            or_earlier: may_be_chance
-                || is_overwritten
-                || success_s.is_none() && since_s + TOGETHER_S >= reach_s,
-        })
     }
 }

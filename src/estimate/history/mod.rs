@@ -26,6 +26,7 @@
 
 mod failed_first;
 mod failing_again;
+mod failing_since;
 mod held_failures;
 mod hour;
 mod in_a_row;
