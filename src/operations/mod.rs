@@ -14,6 +14,7 @@ mod ids;
 mod jobs;
 mod listed;
 mod matching;
+mod matching_words;
 mod near_misses;
 mod one_job;
 mod own_columns;
