@@ -41,9 +41,7 @@ use demo::drill;
 use failure::{Failure, Outcome};
 use logging::print_err;
 use manual::{completions, man, runbook};
-use opening::{
-    connect_lister, connect_reader, connect_sampler, open_queues, open_queues_to_change, open_sampler,
-};
+use opening::{connect_lister, connect_reader, open_queues, open_queues_to_change, open_sampler};
 use options::{Options, database_url, known_profiles, load_profile, settings, trust};
 use output::{print, print_to_reader, print_warnings};
 use runtime::{block_on, run_to_end, runtime};

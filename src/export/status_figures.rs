@@ -154,7 +154,7 @@ struct TypeRow {
 const HEADS: [&str; 4] = ["ready", "oldest", "running", "failed"];
 
 /// The types with ready, running or failed jobs. Those that have waited longest come first.
-pub(super) fn types(s: &Sample, watch: &Watch) -> String {
+pub(super) fn types(s: &Sample) -> String {
     if s.groups.is_unread() || s.ways.unrecorded.types {
         return String::new();
     }

@@ -79,7 +79,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
             }
         }
         out += &super::types::remarks(schedules, s);
-        out += &status_figures::types(s, tracker);
+        out += &status_figures::types(s);
     }
     out
 }

@@ -219,7 +219,7 @@ fn add_effects(queue: &Queue, action: JobAction, usual: ActionCase, preview: &mu
     }
     let (effect, details) = split_effect(queue.case(running).effect.as_deref().unwrap_or_default());
     if !has_others {
-        preview.effect = effect.replacen("It ", "Each job ", 1);
+        preview.effect = super::matching_words::with_subject("Each job", effect);
         details.clone_into(&mut preview.details);
         preview.sql = clean_block(queue.case_sql(running));
     } else if queue.case(running).stop.is_some() {

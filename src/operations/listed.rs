@@ -79,7 +79,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     let types = Vec::from_iter(preview.jobs.iter().filter_map(|job| types.get(&job.version)));
     add_types(preview, types.into_iter().map(String::as_str));
     preview.target = counted(preview.jobs.len() as u64, "job");
-    preview.effect = preview.effect.replacen("It ", "Each job ", 1);
+    preview.effect = super::matching_words::with_subject("Each job", &preview.effect);
     for range in TimeRange::both_of(only, scene.now).iter().filter_map(TimeRange::describe) {
         preview.effect += &format!(" This takes only the jobs {range}.");
     }

@@ -105,7 +105,7 @@ impl Matches<'_> {
 }
 
 /// A profile's `effect` is about one job, and usually begins with "It".
-fn with_subject(subject: &str, effect: &str) -> String {
+pub(super) fn with_subject(subject: &str, effect: &str) -> String {
     match effect.strip_prefix("It ") {
         Some(predicate) => format!("{subject} {predicate}"),
         None => effect.to_owned(),

@@ -1,7 +1,10 @@
 //! Recordings that earlier commits wrote are read whole.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
+use pgwake::model::Stamped;
 use pgwake::recording;
 use serde_json::{Value, json};
 
@@ -30,15 +33,34 @@ fn is_never_shown(difference: &str) -> bool {
         .any(|key| difference.contains(key))
 }
 
+/// Takes the jobs by type and by cause out of the old backlogs. A sample must have each of them.
+fn groups_not_in_samples(old: &mut [Value], today: &[Stamped]) -> Vec<String> {
+    let groups = Vec::from_iter(today.iter().map(|it| json!(it.event)["Sample"]["groups"].take()));
+    let mut missing = Vec::new();
+    for (line, event) in (2..).zip(old) {
+        let Some(Value::Object(backlog)) = event["event"].get_mut("Backlog") else { continue };
+        for key in ["ready", "scheduled", "running", "failed", "done", "cancelled", "blocked", "causes"] {
+            let Some(read) = backlog.remove(key).filter(|read| !read["value"].is_null()) else { continue };
+            let has_it = |all: &Value| {
+                differences("", &read, all.get(key).unwrap_or(&all["by_type"][key])).is_empty()
+            };
+            if !groups.iter().any(has_it) {
+                missing.push(format!("line {line}: no sample has its {key}"));
+            }
+        }
+    }
+    missing
+}
+
 #[test]
 fn every_event_keeps_its_values() {
     for commit in commits_with("recording.jsonl") {
         let text = read(commit, "recording.jsonl");
         let today = recording::read(text.as_bytes()).unwrap();
         assert_eq!(today.broken, None, "{commit}");
-        let old = written_events(&text);
+        let mut old = written_events(&text);
         assert!(old.len() > 10 && old.len() == today.events.len(), "{commit}");
-        let mut found = Vec::new();
+        let mut found = groups_not_in_samples(&mut old, &today.events);
         for (line, (old, today)) in (2..).zip(old.iter().zip(&today.events)) {
             found.extend(differences(&format!("line {line}: "), old, &json!(today)));
         }
@@ -62,10 +84,54 @@ fn the_screens_show_a_recording() {
     }
 }
 
-/// Decodes format 1 without pgwake's reader, so that a change of the reader can't change what's expected.
+#[test]
+fn a_history_plays_whole() {
+    for commit in commits_with("history") {
+        // A checkout may let its group write, and pgwake then doesn't trust the files.
+        let home = tempfile::tempdir().unwrap();
+        let mut old = Vec::new();
+        for file in fs::read_dir(path(commit, "history")).unwrap().map(Result::unwrap) {
+            let packed = fs::read(file.path()).unwrap();
+            old = written_events(&String::from_utf8(zstd::decode_all(packed.as_slice()).unwrap()).unwrap());
+            let copy = home.path().join(file.file_name());
+            fs::write(&copy, packed).unwrap();
+            fs::set_permissions(&copy, fs::Permissions::from_mode(0o640)).unwrap();
+        }
+        let config = home.path().join("config.toml").display().to_string();
+        fs::write(&config, "[history]\nfolder = '.'").unwrap();
+        fs::set_permissions(home.path(), fs::Permissions::from_mode(0o700)).unwrap();
+        let at = old[0]["wall"].as_str().unwrap();
+        let ran = run(
+            &[
+                "history",
+                "host=localhost port=54321 dbname=shop",
+                "--config",
+                &config,
+                "--at",
+                at,
+                "-o",
+                "-",
+            ],
+            &[],
+            "",
+        );
+        assert!(ran.code == 0 && ran.err.is_empty(), "{commit}: {}", ran.err);
+        let today = recording::read(ran.out.as_bytes()).unwrap().events;
+        assert!(old.len() > 10 && old.len() == today.len(), "{commit}");
+        let mut found = groups_not_in_samples(&mut old, &today);
+        for (line, (old, today)) in (2..).zip(old.iter().zip(&today)) {
+            found.extend(differences(&format!("line {line}: "), &old["event"], &json!(today.event)));
+        }
+        found.retain(|line| !is_never_shown(line));
+        assert!(found.is_empty(), "the history of {commit}:\n{}", found.join("\n"));
+    }
+}
+
+/// Decodes formats 1 and 2 without pgwake's reader, so that a change of the reader can't change what's expected.
 fn written_events(text: &str) -> Vec<Value> {
     // b877bf0 has other names for these keys.
     let text = text.replace("\"seen_since\":", "\"since\":");
+    let text = text.replace(r#""is_hand_written":true"#, r#""customs":{"may_retry_in_line":true}"#);
     let text = text.replace("\"ledger\":", "\"queue\":").replace("\"ledgers\":", "\"queues\":");
     let mut samples = BTreeMap::<String, Value>::new();
     let decode = |line: &str| {
@@ -85,14 +151,23 @@ fn written_events(text: &str) -> Vec<Value> {
     text.lines().skip(1).map(decode).collect()
 }
 
-/// `=` replaces a value as a whole, and `#3` is an element of an array.
+/// `=` replaces a value as a whole, `#3` is an element of an array, `~` is its new order, and `[]` removes a member.
 fn apply_change(value: &mut Value, change: &Value) {
     let Some(members) = change.as_object().filter(|members| !members.contains_key("=")) else {
         *value = change.get("=").unwrap_or(change).clone();
         return;
     };
-    for (key, change) in members {
+    if let Some(Value::Array(order)) = members.get("~") {
+        let number = |value: &Value| value.as_u64().unwrap() as usize;
+        let elements_of = |run: &Value| match run.as_array() {
+            Some(run) => value.as_array().unwrap()[number(&run[0])..][..number(&run[1])].to_vec(),
+            None => vec![Value::Null; number(run)],
+        };
+        *value = order.iter().flat_map(elements_of).collect();
+    }
+    for (key, change) in members.iter().filter(|(key, _)| *key != "~") {
         match key.strip_prefix('#') {
+            None if change.is_array() => _ = value.as_object_mut().unwrap().remove(key),
             Some(index) => apply_change(&mut value[index.parse::<usize>().unwrap()], change),
             None => apply_change(&mut value[key], change),
         }

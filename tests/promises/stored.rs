@@ -10,9 +10,9 @@ use crate::program::run;
 use crate::support::{Db, connect, database, database_on};
 
 /// The commits whose files are stored, oldest first.
-const COMMITS: [&str; 12] = [
+const COMMITS: [&str; 13] = [
     "b877bf0", "bec89912", "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9",
-    "e04fb778", "f6593e11", "d6536417", "9dc97e79",
+    "e04fb778", "f6593e11", "d6536417", "9dc97e79", "5d3c722c",
 ];
 
 /// The commit whose dump has today's schema, and the jobs of every stored give-up.

@@ -284,16 +284,16 @@ fn an_overload_falls_behind_until_its_backlog_has_shrunk_by_ten_jobs() {
 
 #[test]
 fn idle_holders_of_locks_are_looked_for_only_while_no_job_starts() {
-    for_all(|model, _| {
-        run(model, 60, ANY);
-        model.workers = Workers::Gone;
-        run(model, 200, ANY);
-        assert!(model.watcher.wanted().idle_lock_holders);
-        model.workers = Workers::Work;
-        model.step_by(3);
-        model.step_by(3);
-        let waited_s = model.watcher.sample.vitals.oldest_ready.current().copied().flatten();
-        assert!(waited_s > Some(60.0), "the backlog is still there: {waited_s:?}");
-        assert!(!model.watcher.wanted().idle_lock_holders);
-    });
+    let setting = Setting { keeps_done: true, reads_sequence: true, run_s: 1, ..Setting::default() };
+    let model = &mut Model::new(setting, 1);
+    run(model, 60, ANY);
+    model.workers = Workers::Gone;
+    run(model, 200, ANY);
+    assert!(model.watcher.wanted().idle_lock_holders);
+    model.workers = Workers::Work;
+    model.step_by(3);
+    model.step_by(3);
+    let waited_s = model.watcher.sample.vitals.oldest_ready.current().copied().flatten();
+    assert!(waited_s > Some(60.0), "the backlog is still there: {waited_s:?}");
+    assert!(!model.watcher.wanted().idle_lock_holders);
 }

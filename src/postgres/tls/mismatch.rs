@@ -15,7 +15,7 @@ pub(in crate::postgres) enum Mismatch {
     #[error("no common curve: the server wants {0}; set its ssl_ecdh_curve to prime256v1 or secp384r1")]
     Curve(&'static str),
     #[error(
-        "no common kind of key: give the server a key of RSA with 2048 bits or more, P-256, P-384 or Ed25519"
+        "no common kind of key: give the server a key of RSA with 2048 bits or more, P-256, P-384, P-521 or Ed25519"
     )]
     Key,
     #[error(
@@ -63,20 +63,16 @@ impl Mismatch {
     }
 }
 
-/// P-521, Ed448, and RSA-PSS keys with each hash. RFC 8446, "Signature Algorithms".
-pub(super) const LACKING_SCHEMES: [SignatureScheme; 5] = [
-    SignatureScheme::ECDSA_NISTP521_SHA512,
+/// Ed448, and RSA-PSS keys with each hash. RFC 8446, "Signature Algorithms".
+pub(super) const LACKING_SCHEMES: [SignatureScheme; 4] = [
     SignatureScheme::ED448,
     SignatureScheme::Unknown(0x0809),
     SignatureScheme::Unknown(0x080a),
     SignatureScheme::Unknown(0x080b),
 ];
 
-pub(super) static LACKING_CURVES: [&dyn SupportedKxGroup; 3] = [
-    &LackingCurve(NamedGroup::secp521r1, "secp521r1"),
-    &LackingCurve(NamedGroup::X448, "X448"),
-    &LackingCurve(NamedGroup::X25519MLKEM768, "X25519MLKEM768"),
-];
+pub(super) static LACKING_CURVES: [&dyn SupportedKxGroup; 2] =
+    [&LackingCurve(NamedGroup::secp521r1, "secp521r1"), &LackingCurve(NamedGroup::X448, "X448")];
 
 /// Sends no key until the server has picked a curve. By default, rustls starts a post-quantum one unasked.
 #[derive(Debug)]

@@ -231,7 +231,7 @@ fn has_all_failed(b: &JobGroups) -> bool {
 
 /// `↻232`: none has failed for good yet, and these wait for a retry.
 fn retrying_cell(ui: Ui<'_>, b: &JobGroups, line: &TypeLine, cells: usize) -> Vec<Piece> {
-    let is_whole = [&b.ready, &b.scheduled].iter().all(|jobs| jobs.value().is_none_or(|all| !all.more));
+    let is_whole = [b.ready(), b.scheduled()].iter().all(|jobs| jobs.value().is_none_or(|all| !all.more));
     let jobs = match line.retrying {
         jobs @ ..1_000 => with_quality(Quality::of_list(!is_whole), &count(jobs)),
         jobs => format!("~{}k", (jobs + 500) / 1_000),
