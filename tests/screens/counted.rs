@@ -50,15 +50,16 @@ impl Counted {
     }
 
     pub fn put_into_newest_sample(&self, app: &mut App) {
-        if let Some((sample, _)) = &mut app.world.queue_or_insert(&self.queue).sample {
+        if let Some(sample) = app.newest_sample_mut(&self.queue) {
             *sample = Arc::new(Sample { groups: self.groups(), ..Sample::clone(sample) });
         }
     }
 }
 
-pub fn keep_groups(app: &App, sample: &mut Sample) {
-    let before = app.world.queue(&sample.queue).and_then(|queue| queue.sample.as_ref());
-    if let Some((before, _)) = before.filter(|_| sample.groups == JobGroups::default()) {
+pub fn keep_groups(app: &mut App, sample: &mut Sample) {
+    if sample.groups == JobGroups::default()
+        && let Some(before) = app.newest_sample_mut(&sample.queue)
+    {
         sample.groups = before.groups.clone();
     }
 }

@@ -181,6 +181,12 @@ impl App {
         Some(&self.sample()?.groups).filter(|groups| !groups.is_unread())
     }
 
+    #[cfg(feature = "internals")]
+    pub fn newest_sample_mut(&mut self, queue: &str) -> Option<&mut std::sync::Arc<crate::model::Sample>> {
+        let queue = self.world.watch.queues.iter_mut().find(|it| it.name == queue)?;
+        Some(&mut queue.sample.as_mut()?.0)
+    }
+
     pub(crate) fn causes_read(&self) -> Option<&Causes> {
         self.sample()?.groups.causes.value()
     }
