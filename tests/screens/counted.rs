@@ -1,10 +1,16 @@
 //! The jobs of a scene by type and by cause. A test states them once, and they stay in the samples that follow.
 
+use std::cell::Cell;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use pgwake::model::{Backlog, ByType, Causes, JobGroups, JobState, Reading, Sample};
 use pgwake::tui::state::App;
+
+thread_local! {
+    /// Those that a test has stated before its first sample.
+    static AWAITED: Cell<Option<JobGroups>> = Cell::default();
+}
 
 /// The figures of the slow pass read like its own.
 #[derive(Clone, Default)]
@@ -50,16 +56,17 @@ impl Counted {
     }
 
     pub fn put_into_newest_sample(&self, app: &mut App) {
-        if let Some(sample) = app.newest_sample_mut(&self.queue) {
-            *sample = Arc::new(Sample { groups: self.groups(), ..Sample::clone(sample) });
+        match app.newest_sample_mut(&self.queue) {
+            Some(sample) => *sample = Arc::new(Sample { groups: self.groups(), ..Sample::clone(sample) }),
+            None => AWAITED.set(Some(self.groups())),
         }
     }
 }
 
 pub fn keep_groups(app: &mut App, sample: &mut Sample) {
-    if sample.groups == JobGroups::default()
-        && let Some(before) = app.newest_sample_mut(&sample.queue)
-    {
-        sample.groups = before.groups.clone();
+    let awaited = AWAITED.take();
+    if sample.groups == JobGroups::default() {
+        let before = app.newest_sample_mut(&sample.queue).map(|before| before.groups.clone());
+        sample.groups = before.or(awaited).unwrap_or_default();
     }
 }

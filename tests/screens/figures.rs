@@ -9,7 +9,6 @@ use pgwake::tui::{Theme, Zones, draw_zones};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use super::counted::Counted;
 use super::fixtures::*;
 use super::view::{assert_shows, keys, rows, text};
 

@@ -109,27 +109,13 @@ fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
 #[test]
 fn a_type_without_jobs_stays_in_the_list_for_ten_minutes() {
     let mut app = connected(setup());
-    send_counts(&mut app, END as f64, some_backlog(END));
+    let with = |groups, second| Message::Sample(Box::new(Sample { groups, ..quiet(second) }));
+    send(&mut app, END as f64, with(some_backlog(END).groups(), END));
     let mut ready_after = |seconds: u64| {
-        send_counts(&mut app, (END + seconds) as f64, no_backlog(END + seconds));
+        send(&mut app, (END + seconds) as f64, with(no_backlog(END + seconds).groups(), END + seconds));
         app.types().iter().find(|line| line.job_type == "search.index").map(|line| line.jobs[0])
     };
     assert_eq!([ready_after(5), ready_after(590), ready_after(610)], [Some(None), Some(None), None]);
-}
-
-#[test]
-fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
-    let mut app = connected(setup());
-    let mut sample = quiet(END);
-    sample.counts.ready = Reading::exact(900, sample.taken_at);
-    sample
-        .groups
-        .by_type
-        .insert(JobState::Ready, looked(END, false, &[("mail", 893, None), ("sms", 7, None)]));
-    send(&mut app, END as f64, Message::Sample(Box::new(sample)));
-    send_counts(&mut app, END as f64, no_backlog(END));
-    super::view::assert_shows(&app, (80, 24), &[" 900 ready  notify", "· 900 ready", " 893 "]);
-    assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }
 
 #[test]

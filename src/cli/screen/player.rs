@@ -36,14 +36,25 @@ impl<E: Iterator<Item = Stamped> + Clone + 'static> Rewindable for E {
     }
 }
 
-impl Clone for Box<dyn Rewindable> {
+/// The events of a recording or of a history.
+pub(in crate::cli) struct AnyEvents(Box<dyn Rewindable>);
+
+impl Clone for AnyEvents {
     fn clone(&self) -> Self {
-        (**self).duplicate()
+        Self(Rewindable::duplicate(self.0.as_ref()))
+    }
+}
+
+impl Iterator for AnyEvents {
+    type Item = Stamped;
+
+    fn next(&mut self) -> Option<Stamped> {
+        self.0.next()
     }
 }
 
 pub(in crate::cli) struct Player {
-    pub(in crate::cli) playback: Playback<Box<dyn Rewindable>>,
+    pub(in crate::cli) playback: Playback<AnyEvents>,
     end: Duration,
     /// The instant from which real time is measured.
     pub(in crate::cli) start: Instant,
@@ -75,7 +86,7 @@ impl Player {
         steps: &'static [Step],
         start: Instant,
     ) -> Result<Self, Failure> {
-        let events: Box<dyn Rewindable> = Box::new(events);
+        let events = AnyEvents(Box::new(events));
         let playback = screenshot::playback(about, events, |setup| Setup {
             // The tour isn't read-only, because it shows the popup for terminating a session.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),

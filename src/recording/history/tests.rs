@@ -118,7 +118,8 @@ fn a_damaged_a_newer_or_an_open_file_costs_a_gap_and_one_warning() {
         *packed.last_mut().unwrap() ^= 1;
         packed
     };
-    let changes: [(fn(Vec<u8>) -> Vec<u8>, &[i64]); 5] = [
+    type Damage = fn(Vec<u8>) -> Vec<u8>;
+    let changes: [(Damage, &[i64]); 5] = [
         (|_| b"no zstd".to_vec(), &[0, 5, 1200, 1205]),
         (wrong_checksum, &[0, 5, 1200, 1205]),
         (

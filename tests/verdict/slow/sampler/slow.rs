@@ -63,7 +63,7 @@ async fn a_locked_table_only_affects_its_own_figures() {
     assert_eq!(passes[0].table.trouble(), Some(&Trouble::Locked));
     assert!(passes[1].table.is_current(), "the other queue goes on");
     run(&other, "rollback").await;
-    assert!(slow.pass().await.unwrap()[0].ready.is_current());
+    assert!(slow.pass().await.unwrap()[0].table.is_current());
 }
 
 async fn jobs(slow: &mut SlowSampler, key: Option<String>) -> Vec<JobRow> {
