@@ -1,6 +1,6 @@
 //! Recordings that earlier commits wrote are read whole.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
@@ -33,19 +33,24 @@ fn is_never_shown(difference: &str) -> bool {
         .any(|key| difference.contains(key))
 }
 
-/// Takes the jobs by type and by cause out of the old backlogs. A sample must have each of them.
+/// Takes the jobs by type and by cause out of the old backlogs. A sample must have those of each queue's last one.
+/// A later backlog may replace the others before the next sample.
 fn groups_not_in_samples(old: &mut [Value], today: &[Stamped]) -> Vec<String> {
     let groups = Vec::from_iter(today.iter().map(|it| json!(it.event)["Sample"]["groups"].take()));
     let mut missing = Vec::new();
-    for (line, event) in (2..).zip(old) {
+    let mut queues = BTreeSet::new();
+    for (at, event) in old.iter_mut().enumerate().rev() {
         let Some(Value::Object(backlog)) = event["event"].get_mut("Backlog") else { continue };
+        let is_last = queues.insert(backlog["queue"].to_string());
         for key in ["ready", "scheduled", "running", "failed", "done", "cancelled", "blocked", "causes"] {
-            let Some(read) = backlog.remove(key).filter(|read| !read["value"].is_null()) else { continue };
+            let Some(read) = backlog.remove(key).filter(|read| read["value"].get(0).is_some()) else {
+                continue;
+            };
             let has_it = |all: &Value| {
                 differences("", &read, all.get(key).unwrap_or(&all["by_type"][key])).is_empty()
             };
-            if !groups.iter().any(has_it) {
-                missing.push(format!("line {line}: no sample has its {key}"));
+            if is_last && !groups.iter().any(has_it) {
+                missing.push(format!("line {}: no sample has its {key}", at + 2));
             }
         }
     }

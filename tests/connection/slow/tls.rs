@@ -432,7 +432,10 @@ async fn require_auth_and_sslcertmode_hold_inside_tls() {
 async fn a_failed_handshake_never_ends_in_plain_text() {
     let usual = Authority::new("ca").issue(&Wanted { common_name: "db", ..Wanted::default() });
     let files = Files::new();
-    openssl(&files, "req -x509 -nodes -days 2 -subj /CN=db -newkey rsa-pss -pkeyopt rsa_keygen_bits:2048 -keyout key -out cert");
+    openssl(
+        &files,
+        "req -x509 -nodes -days 2 -subj /CN=db -newkey rsa-pss -pkeyopt rsa_keygen_bits:2048 -keyout key -out cert",
+    );
     let read = |name: &str| std::fs::read_to_string(files.path(name)).unwrap();
     let unusual = Issued { cert: read("cert"), key: read("key"), ..self_signed(&Wanted::default()) };
     let old_cipher =
