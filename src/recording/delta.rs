@@ -6,7 +6,7 @@
 //! | `{"=": …}` | the new value as a whole |
 //! | `{"jobs": …, "line": []}` | in an object: the difference of a member, and a member that's gone |
 //! | `{"#3": …}` | in an array: the difference of an element |
-//! | `{"~": [[2, 18], 1], "#18": …}` | before that, the array is put together anew: 18 old elements from the third on, and one new place |
+//! | `{"~": [[2, 18], 1], "#18": …}` | first, the array is made anew: 18 old elements from the third on, and one new place |
 //!
 //! Nearly every figure repeats the time of the sample, which is written as `@`.
 
