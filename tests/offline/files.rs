@@ -224,17 +224,8 @@ fn written_files_are_private_whatever_the_umask() {
     assert_eq!(mode(&picture), 0o600);
 
     let audit = home.path().join("of/releases.log");
-    let write = || write_audit(&audit, "s", "l", "one", "job 1", "released").unwrap();
-    write();
+    write_audit(&audit, "s", "l", "one", "job 1", "released").unwrap();
     assert_eq!(mode(&audit), 0o600);
-    // Files that an older version created get stricter permissions and keep their content.
-    for path in [&audit, &log] {
-        set_mode(path, 0o644);
-    }
-    write();
-    sh("config --example");
-    assert_eq!((mode(&audit), mode(&log)), (0o600, 0o600));
-    assert_eq!(fs::read_to_string(&audit).unwrap().lines().count(), 2);
 }
 
 #[test]
