@@ -1,8 +1,11 @@
 //! Reads how fast a backlog grows.
 
 use super::read::{Asking, Inflow, PeriodicRead, ReadPace};
-use crate::model::Attempts;
+use crate::model::{Attempts, JobState, Served};
 use crate::postgres::{Error, column, text_column};
+use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::sql::{LibraryBuilder, NAME};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
 use crate::text::clean;
 
@@ -33,4 +36,33 @@ async fn read(asking: Asking<'_>) -> Result<Option<Inflow>, Error> {
     }
     inflow.all = all as f64 / Attempts::RATE_SPAN_S;
     Ok((all < cap).then_some(inflow))
+}
+
+impl LibraryBuilder<'_> {
+    /// Counts the ready jobs that became due within the span of a rate, by named queue.
+    pub(in crate::queue::observe) fn became_due(&self, missing: &MissingFigures) -> Option<Statement> {
+        // With an order of its own, a source has no index on its due time.
+        let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
+        if missing.has(Part::Oldest) || missing.has(Part::Ready) || has_own_order {
+            return None;
+        }
+        let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);
+        let name = match self.description.habits.workers_serve {
+            Served::Table => "null::text".to_owned(),
+            Served::Queue => self.queue_of_kind(),
+            Served::Type => self.types.excerpt(&self.kind(), NAME),
+        };
+        let jobs = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
+            let (rows, due) = (self.rows(source), self.due(source));
+            format!(
+                "(select {name} from {rows} and {due} > {now} - interval '{span} seconds' limit {LIMIT})"
+            )
+        });
+        if jobs.is_empty() {
+            return None;
+        }
+        Some(Statement::new(&format!(
+            "select queue, count(*) as jobs from (\n  {jobs}\n) new(queue) group by queue"
+        )))
+    }
 }

@@ -5,7 +5,9 @@ use tokio_postgres::Row;
 use super::read::{Asking, PeriodicRead, ReadPace};
 use crate::model::{LibraryWorker, bounds};
 use crate::postgres::{Error, clean_column, column};
+use crate::queue::sql::{LibraryBuilder, NAME};
 use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Statement, fill};
 use crate::text::clean;
 
 const MAX_WORKERS: i64 = bounds::WORKERS as i64;
@@ -43,4 +45,21 @@ fn worker(row: &Row) -> Result<LibraryWorker, Error> {
         queues: queues.map(|all| all.iter().flatten().map(|name| clean(name)).collect()),
         role: clean_column(row, "role")?,
     })
+}
+
+impl LibraryBuilder<'_> {
+    pub(in crate::queue::observe) fn workers(&self) -> Option<Statement> {
+        let workers = self.l.workers.as_ref()?;
+        let sql = fill!(
+            "../sql/activity/workers.sql",
+            name = self.types.excerpt("w.name::text", NAME),
+            host = self.types.excerpt("w.host::text", NAME),
+            role = self.types.excerpt("w.role::text", NAME),
+            started = self.finite(Some(&"w.started".to_owned())),
+            seen = self.l.to_timestamptz("w.seen"),
+            is_shown = Self::is_shown("w.seen"),
+            select = workers.select
+        );
+        Some(Statement::numbered(&[LIMIT], &sql))
+    }
 }

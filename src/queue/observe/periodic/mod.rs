@@ -1,7 +1,8 @@
-//! The simple reads of a pass's second round. Each has a file, with its pace, its condition and its query.
+//! The simple reads of a pass's second round. Each has a file, with its pace, its condition and its statement.
 //!
 //! A further one takes such a file, its line in [`PERIODIC_READS`], and a field for its value, usually in
-//! [`Activity`](crate::model::Activity). `Ok(None)` means that the queue has no such thing.
+//! [`Activity`](crate::model::Activity). `Ok(None)` means that the queue has no such thing. A statement that's built from the profile
+//! is kept in `ActivityStatements`, so that it's built once.
 
 mod became_due;
 mod elsewhere;

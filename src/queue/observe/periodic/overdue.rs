@@ -1,11 +1,17 @@
 //! Reads the scheduled jobs that the library should have made ready.
 
 use super::read::{Asking, PeriodicRead, ReadPace};
-use crate::model::{Overdue, Subject};
+use crate::model::{JobState, Overdue, Subject};
 use crate::postgres::Error;
 use crate::queue::observe::columns::{seconds, whole};
 use crate::queue::observe::progress::activity_plan::{ROWS, chosen};
+use crate::queue::profile::RowSource;
+use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
+
+/// Seconds that a mover has before a job counts as overdue.
+const MOVED_WITHIN: u32 = 5;
 
 pub(super) const READ: PeriodicRead<Overdue> = PeriodicRead {
     pace: ReadPace::OfTable,
@@ -28,4 +34,29 @@ async fn read(asking: Asking<'_>) -> Result<Option<Overdue>, Error> {
         more: jobs >= ROWS.unsigned_abs(),
         longest_s: seconds(&row, "longest_s")?.unwrap_or(0.0),
     }))
+}
+
+impl LibraryBuilder<'_> {
+    pub(in crate::queue::observe) fn overdue(&self) -> Option<Statement> {
+        let mover = self.l.mover.as_ref()?;
+        let sources = if mover.rows.is_empty() { self.l.sources(JobState::Scheduled) } else { &mover.rows };
+        let select = |source: &RowSource| {
+            let due = self.due(source);
+            format!(
+                "(select {ago} from {rows}\n   \
+                 and {due} < {now} - interval '{MOVED_WITHIN} seconds' and isfinite({due}) order by {due} limit {LIMIT})",
+                ago = self.ago(&due),
+                rows = self.rows(source),
+                now = self.l.now()
+            )
+        };
+        let sources: Vec<String> = sources.iter().map(select).collect();
+        if sources.is_empty() {
+            return None;
+        }
+        Some(Statement::new(&format!(
+            "select count(*) as jobs, max(o.ago) as longest_s from (\n  {sources}\n) o(ago)",
+            sources = sources.join("\n  union all\n  ")
+        )))
+    }
 }

@@ -1,20 +1,15 @@
-//! Statements about jobs that can't start or keep coming back, and about a library's workers.
+//! Collects the statements about a queue's activity, and builds those about jobs that can't start.
 
 use std::sync::Arc;
 
 use super::ends::{HASH, HistorySource, NUMBER};
 use super::other_states::OtherStatesSource;
-use crate::model::{Attempts, JobState, Repeater, Served};
-use crate::queue::plans::{MissingFigures, Part};
+use crate::model::JobState;
+use crate::queue::plans::MissingFigures;
 use crate::queue::profile::{BlockedSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
 use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID, WANTED_IDS};
 use crate::queue::statement::{Statement, fill};
-
-/// Seconds that a mover has before a job counts as overdue.
-const MOVED_WITHIN: u32 = 5;
-/// A job that waits this many seconds between two attempts backs off, and is in no tight loop.
-const BACKOFF_S: u32 = 30;
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) struct ActivityStatements {
@@ -95,7 +90,11 @@ impl LibraryBuilder<'_> {
     }
 
     /// For each source of these states, a FROM item `t` with its first `LIMIT` jobs.
-    pub(super) fn first_rows(&self, states: &[JobState], missing: &MissingFigures) -> Vec<String> {
+    pub(in crate::queue::observe) fn first_rows(
+        &self,
+        states: &[JobState],
+        missing: &MissingFigures,
+    ) -> Vec<String> {
         self.first_rows_up_to(&LIMIT.to_string(), states, missing)
     }
 
@@ -210,58 +209,6 @@ impl LibraryBuilder<'_> {
         fill!("activity/obstacle.sql", held_s = self.ago("h.since"), holder, first_in_line)
     }
 
-    fn repeats(&self, missing: &MissingFigures) -> Option<Statement> {
-        let job = &self.l.job;
-        let attempts = Self::whole(Some(job.attempts.as_ref()?));
-        let error = job.error.as_deref().unwrap_or("null");
-        // A job that was only put off has attempts, too, but no error.
-        let has_error =
-            if job.error.is_some() { format!(" and ({error}) is not null") } else { String::new() };
-        let age = job.created_at.as_ref().map_or_else(|| "0".to_owned(), |at| self.ago(at));
-        let shows_failures =
-            job.error.is_some() || self.l.history.iter().any(|history| history.has_retries);
-        let backs_off = format!(
-            "{shows_failures} and ({age} > {attempts} * {BACKOFF_S} or {} < -{BACKOFF_S})",
-            self.ago(&job.run_at)
-        );
-        let select = |state: JobState| {
-            let lost =
-                job.lost_runs.as_ref().filter(|_| state == JobState::Running).or(job.expiries.as_ref());
-            let (id, kind, lost) = (self.id(), self.kind(), Self::whole(lost));
-            // A job that is put off may also keep an older error.
-            let has_failed = job.has_failed.as_ref().filter(|_| state != JobState::Running);
-            let has_error = has_failed.map_or_else(|| has_error.clone(), |sql| format!(" and ({sql})"));
-            let previous = match &job.previous_holder {
-                Some(sql) if state == JobState::Running => sql,
-                _ => "null",
-            };
-            let of = |rows: String| {
-                format!(
-                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text,\n          \
-                     {backs_off}, nullif({age}, 0)::float8, ({previous_holder})::text\n   \
-                     from {rows} where {attempts} >= {many_attempts}{has_error} or {lost} >= {many_lost})",
-                    previous_holder = previous,
-                    many_attempts = Repeater::ATTEMPTS,
-                    many_lost = Repeater::LOST_RUNS
-                )
-            };
-            self.first_rows(&[state], missing).into_iter().map(of).collect::<Vec<_>>()
-        };
-        let sources = [JobState::Running, JobState::Ready, JobState::Scheduled].map(select).concat();
-        if sources.is_empty() {
-            return None;
-        }
-        Some(Statement::new(&fill!(
-            "activity/repeats.sql",
-            id = self.types.excerpt("r.id", ID),
-            kind = self.types.excerpt("r.kind", NAME),
-            error = self.types.error_excerpt("r.error"),
-            many_lost = Repeater::LOST_RUNS,
-            previous_holder = self.types.excerpt("r.previous_holder", NAME),
-            sources = sources.join("\n  union all\n  ")
-        )))
-    }
-
     /// The id and due time of the first `LIMIT` ready and running jobs of each source.
     fn open_jobs(&self, missing: &MissingFigures) -> Option<Statement> {
         let mut selects = Vec::new();
@@ -287,83 +234,5 @@ impl LibraryBuilder<'_> {
              {jobs}\n\
              ) o(job, due, is_ready)"
         )))
-    }
-
-    fn overdue(&self) -> Option<Statement> {
-        let mover = self.l.mover.as_ref()?;
-        let sources = if mover.rows.is_empty() { self.l.sources(JobState::Scheduled) } else { &mover.rows };
-        let select = |source: &RowSource| {
-            let due = self.due(source);
-            format!(
-                "(select {ago} from {rows}\n   \
-                 and {due} < {now} - interval '{MOVED_WITHIN} seconds' and isfinite({due}) order by {due} limit {LIMIT})",
-                ago = self.ago(&due),
-                rows = self.rows(source),
-                now = self.l.now()
-            )
-        };
-        let sources: Vec<String> = sources.iter().map(select).collect();
-        if sources.is_empty() {
-            return None;
-        }
-        Some(Statement::new(&format!(
-            "select count(*) as jobs, max(o.ago) as longest_s from (\n  {sources}\n) o(ago)",
-            sources = sources.join("\n  union all\n  ")
-        )))
-    }
-
-    /// Counts the ready jobs that became due within the span of a rate, by named queue.
-    fn became_due(&self, missing: &MissingFigures) -> Option<Statement> {
-        // With an order of its own, a source has no index on its due time.
-        let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
-        if missing.has(Part::Oldest) || missing.has(Part::Ready) || has_own_order {
-            return None;
-        }
-        let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);
-        let name = match self.description.habits.workers_serve {
-            Served::Table => "null::text".to_owned(),
-            Served::Queue => self.queue_of_kind(),
-            Served::Type => self.types.excerpt(&self.kind(), NAME),
-        };
-        let jobs = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
-            let (rows, due) = (self.rows(source), self.due(source));
-            format!(
-                "(select {name} from {rows} and {due} > {now} - interval '{span} seconds' limit {LIMIT})"
-            )
-        });
-        if jobs.is_empty() {
-            return None;
-        }
-        Some(Statement::new(&format!(
-            "select queue, count(*) as jobs from (\n  {jobs}\n) new(queue) group by queue"
-        )))
-    }
-
-    /// Whether the first `LIMIT` ready jobs of each source all wait for a poll.
-    fn awaits_poll(&self, missing: &MissingFigures) -> Option<Statement> {
-        let is_polled = self.l.poll.as_ref().and_then(|poll| poll.only_for.as_ref())?;
-        let mut tests = Vec::new();
-        for rows in self.first_rows(&[JobState::Ready], missing) {
-            tests.push(format!("not exists (select from {rows} where ({is_polled}) is not true)"));
-        }
-        if tests.is_empty() {
-            return None;
-        }
-        Some(Statement::new(&format!("select {} as awaits_poll", tests.join("\n   and "))))
-    }
-
-    fn workers(&self) -> Option<Statement> {
-        let workers = self.l.workers.as_ref()?;
-        let sql = fill!(
-            "activity/workers.sql",
-            name = self.types.excerpt("w.name::text", NAME),
-            host = self.types.excerpt("w.host::text", NAME),
-            role = self.types.excerpt("w.role::text", NAME),
-            started = self.finite(Some(&"w.started".to_owned())),
-            seen = self.l.to_timestamptz("w.seen"),
-            is_shown = Self::is_shown("w.seen"),
-            select = workers.select
-        );
-        Some(Statement::numbered(&[LIMIT], &sql))
     }
 }
