@@ -18,8 +18,9 @@ pub(in crate::postgres) enum Mismatch {
         "no common kind of key: give the server a key of RSA with 2048 bits or more, P-256, P-384, P-521 or Ed25519"
     )]
     Key,
+    /// The server has also refused the probe. Its alert doesn't say whether a cipher or its key is the cause.
     #[error(
-        "no common cipher: let the server's ssl_ciphers allow ECDHE with AES-GCM or ChaCha20, or allow TLS 1.3"
+        "no common cipher or kind of key: let the server's ssl_ciphers allow ECDHE with AES-GCM or ChaCha20, or allow TLS 1.3, and replace the server's key if it's Ed448"
     )]
     Cipher,
     #[error("no common version of TLS: let the server and ssl_min_protocol_version agree on 1.2 or 1.3")]

@@ -443,7 +443,7 @@ async fn a_failed_handshake_never_ends_in_plain_text() {
     for (shown, settings, reason) in [
         (&unusual, &[][..], "no common kind of key"),
         (&usual, &[("ssl_ecdh_curve", "secp521r1")][..], "no common curve"),
-        (&usual, &old_cipher[..], "no common cipher"),
+        (&usual, &old_cipher[..], "no common cipher or kind of key"),
     ] {
         let server = serve_with(shown, None, settings);
         let line = refused(&to(server.port(), "postgres", "sslmode=require")).await;
