@@ -33,15 +33,18 @@ fn is_never_shown(difference: &str) -> bool {
         .any(|key| difference.contains(key))
 }
 
-/// Takes the jobs by type and by cause out of the old backlogs. A sample must have those of each queue's last one.
-/// A later backlog may replace the others before the next sample.
+/// Takes the jobs by type and by cause out of the old backlogs. A sample must have them, unless another backlog
+/// has replaced them before the next sample.
 fn groups_not_in_samples(old: &mut [Value], today: &[Stamped]) -> Vec<String> {
     let groups = Vec::from_iter(today.iter().map(|it| json!(it.event)["Sample"]["groups"].take()));
     let mut missing = Vec::new();
-    let mut queues = BTreeSet::new();
+    let mut backlog_comes_first = BTreeSet::new();
     for (at, event) in old.iter_mut().enumerate().rev() {
+        if let Some(sample) = event["event"].get("Sample") {
+            backlog_comes_first.remove(&sample["queue"].to_string());
+        }
         let Some(Value::Object(backlog)) = event["event"].get_mut("Backlog") else { continue };
-        let is_last = queues.insert(backlog["queue"].to_string());
+        let is_replaced = !backlog_comes_first.insert(backlog["queue"].to_string());
         for key in ["ready", "scheduled", "running", "failed", "done", "cancelled", "blocked", "causes"] {
             let Some(read) = backlog.remove(key).filter(|read| read["value"].get(0).is_some()) else {
                 continue;
@@ -49,7 +52,7 @@ fn groups_not_in_samples(old: &mut [Value], today: &[Stamped]) -> Vec<String> {
             let has_it = |all: &Value| {
                 differences("", &read, all.get(key).unwrap_or(&all["by_type"][key])).is_empty()
             };
-            if is_last && !groups.iter().any(has_it) {
+            if !is_replaced && !groups.iter().any(has_it) {
                 missing.push(format!("line {}: no sample has its {key}", at + 2));
             }
         }

@@ -51,6 +51,26 @@ async fn the_backlog_is_counted_by_type_and_finished_jobs_are_not() {
 }
 
 #[tokio::test]
+async fn the_causes_of_jobs_that_were_retried_leave_the_samples() {
+    let db = migrated().await;
+    let client = db.connect().await;
+    let failed = "insert into pgwake.jobs (job_type, status, attempts, finished_at, last_error)
+                  select 'mail', 'failed', 5, now(), 'SMTP 421' from generate_series(1, 20)";
+    run(&client, failed).await;
+    let mut sampler = Sampler::connect(setup(&db)).await.unwrap();
+    let mut explained = async |jobs: u64| loop {
+        let sample = sampler.sample().await.unwrap().remove(0);
+        if sample.groups.causes.value().is_some_and(|causes| causes.seen == jobs) {
+            break;
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    };
+    tokio::time::timeout(10 * DEADLINE, explained(20)).await.expect("the first causes");
+    run(&client, "update pgwake.jobs set status = 'ready', finished_at = null where id > 5").await;
+    tokio::time::timeout(10 * DEADLINE, explained(5)).await.expect("new causes");
+}
+
+#[tokio::test]
 async fn a_locked_table_only_affects_its_own_figures() {
     let db = migrated().await;
     run(&db.connect().await, SOME).await;
