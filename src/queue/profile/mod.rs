@@ -45,6 +45,7 @@ mod workable;
 mod writes;
 mod zero_time;
 
+use crate::model::{Customs, Rescuer};
 use crate::model::{Fencing, JobState, opaque};
 use crate::text::{clean, qualified, sql_name};
 
@@ -262,8 +263,15 @@ impl Profile {
         self.is_of_application() && self.schema != "pgwake"
     }
 
-    pub(crate) fn customs(&self) -> crate::model::Customs {
-        if self.is_hand_written() { crate::model::Customs::ALL } else { Default::default() }
+    pub(crate) fn customs(&self) -> Customs {
+        if self.is_hand_written() {
+            return Customs::ALL;
+        }
+        let Some(library) = self.library() else { return Customs::default() };
+        Customs {
+            may_claim_expired_leases: library.rescue.as_ref().is_some_and(|it| it.by == Rescuer::Claim),
+            ..Customs::default()
+        }
     }
 
     /// Sets the time after which the library takes a running job for lost. Returns whether it has such a time.
