@@ -45,8 +45,7 @@ mod workable;
 mod writes;
 mod zero_time;
 
-use crate::model::{Customs, Rescuer};
-use crate::model::{Fencing, JobState, opaque};
+use crate::model::{Customs, Fencing, JobState, Rescuer, opaque};
 use crate::text::{clean, qualified, sql_name};
 
 pub(in crate::queue) use absent::no_time;
@@ -270,6 +269,9 @@ impl Profile {
         let Some(library) = self.library() else { return Customs::default() };
         Customs {
             may_claim_expired_leases: library.rescue.as_ref().is_some_and(|it| it.by == Rescuer::Claim),
+            dates_failures_by_creation: library.job.finished_at.is_none()
+                && library.job.failed_at.is_none(),
+            may_only_poll: self.channel.is_none() && library.channels_sql.is_none(),
             ..Customs::default()
         }
     }
