@@ -94,10 +94,15 @@ pub(crate) fn describe_workers(change: RosterChange, names: &[String]) -> String
         RosterChange::ListenerEnded => ("ended", false),
         RosterChange::SessionEnded | RosterChange::NamelessSessionEnded => ("disconnected", false),
         RosterChange::UnclearSessionEnded => ("disconnected, and may have run jobs", false),
+        RosterChange::TakenOver => ("were taken over", true),
     };
     let mut named = Vec::new();
     for name in names.iter().take(NAMED) {
-        named.push(if has_row { worker_name(name) } else { name.clone() });
+        named.push(match has_row {
+            true if name.is_empty() => "a worker that left".to_owned(),
+            true => worker_name(name),
+            false => name.clone(),
+        });
     }
     if names.len() > NAMED {
         named.push(format!("{} more", count((names.len() - NAMED) as u64)));
@@ -107,6 +112,7 @@ pub(crate) fn describe_workers(change: RosterChange, names: &[String]) -> String
     match (change, names.len()) {
         (RosterChange::ListenerEnded, 1) => format!("the listener of {who} {verb}"),
         (RosterChange::ListenerEnded, _) => format!("the listeners of {who} {verb}"),
+        (RosterChange::TakenOver, _) => format!("the jobs of {who} {verb}"),
         _ => format!("{who} {verb}"),
     }
 }

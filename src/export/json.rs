@@ -59,6 +59,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
         "queue_full_in_seconds": full_in,
         "workers": s.workers.value().map(|rows| rows.iter().map(|w| worker(w, s)).collect::<Vec<_>>()),
+        "roster": tracker.queue(&s.queue).map(|queue| super::roster::as_json(queue.roster(), s)),
         "holders": s.shown_holders().value(),
         "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, &assessment.verdicts, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },

@@ -10,6 +10,7 @@ mod json;
 mod log;
 pub mod metrics;
 pub(crate) mod report;
+mod roster;
 mod status_figures;
 mod text;
 pub(crate) mod types;

@@ -23,6 +23,12 @@ pub(crate) fn word_for_table(schema: &str, table: &str) -> String {
     word
 }
 
+/// The words in the comment with which this statement begins.
+pub(crate) fn served_tables(statement: &str) -> Vec<String> {
+    let words = statement.strip_prefix(START).unwrap_or_default().split_whitespace();
+    words.take_while(|word| *word != "*/").map(str::to_owned).collect()
+}
+
 impl Session {
     /// Takes a [`word_for_table`] for each. With too many for a comment, the session counts for every table.
     pub(crate) fn name_served_tables(&self, words: &[String]) {

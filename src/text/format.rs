@@ -73,7 +73,11 @@ pub(crate) fn job_name(id: &str, job_type: &str) -> String {
 
 /// `worker w1`, but not `worker worker 3`.
 pub(crate) fn worker_name(name: &str) -> String {
-    if name.starts_with("worker") { name.to_owned() } else { format!("worker {name}") }
+    if name.starts_with("worker") || name.starts_with("pgwake's ") {
+        name.to_owned()
+    } else {
+        format!("worker {name}")
+    }
 }
 
 /// `1,204`, `1.2M` from a million, `12G` from ten billion.

@@ -177,9 +177,11 @@ pub enum WorkerError {
 
 /// A name that no other worker has: host, process id, and a few random letters.
 pub fn unique_name() -> String {
-    let host = host_name();
-    let tail: String = (0..4).map(|_| fastrand::lowercase()).collect();
-    format!("{host}:{}:{tail}", std::process::id())
+    format!("{}:{}:{}", host_name(), std::process::id(), random_tail())
+}
+
+pub(crate) fn random_tail() -> String {
+    (0..4).map(|_| fastrand::lowercase()).collect()
 }
 
 pub(crate) fn host_name() -> String {

@@ -5,14 +5,21 @@ use pgwake::model::*;
 use pgwake::tui::state::App;
 
 use super::fixtures::*;
-use super::view::{assert_shows, rows, text};
+use super::view::{assert_shows, keys, rows, text};
 
 const SIZE: (u16, u16) = (120, 36);
 
 /// The last job succeeded `quiet_s` ago, and jobs have waited since.
 fn outbox(quiet_s: i64, change: impl FnOnce(&mut Sample)) -> App {
     let mut app = connected(setup());
-    let mut s = quiet(END);
+    let mut s = outbox_sample(END, quiet_s);
+    change(&mut s);
+    send(&mut app, END as f64, Message::Sample(Box::new(s)));
+    app
+}
+
+fn outbox_sample(second: u64, quiet_s: i64) -> Sample {
+    let mut s = quiet(second);
     let at = s.taken_at;
     s.ways = Ways {
         is_foreign: true,
@@ -32,9 +39,7 @@ fn outbox(quiet_s: i64, change: impl FnOnce(&mut Sample)) -> App {
         runs: vec![SeenRuns { runs: 100, longest_s: 1.0, last: at, ..SeenRuns::default() }],
         ..Pace::default()
     });
-    change(&mut s);
-    send(&mut app, END as f64, Message::Sample(Box::new(s)));
-    app
+    s
 }
 
 fn hold_one(s: &mut Sample, held_s: i64, left_s: i64) {
@@ -196,7 +201,7 @@ fn a_table_without_a_holders_column_has_its_leases_in_one_row_and_then_its_clien
         hold(s, vec![lease(END, 1, "lease 0b1c", 9, 60), lease(END, 2, "lease 77aa", 1, 60)], &[]);
         let since = s.taken_at - TimeDelta::hours(1);
         s.clients.working =
-            vec![ConnectedClient { worker: "relay-a on web".to_owned(), sessions: 1, since }];
+            vec![WorkingClient { worker: "relay-a on web".to_owned(), since, ..WorkingClient::default() }];
         let left = |worker: &str, is_still_connected| Departure {
             worker: worker.to_owned(),
             at: s.taken_at - TimeDelta::seconds(20),
@@ -209,7 +214,7 @@ fn a_table_without_a_holders_column_has_its_leases_in_one_row_and_then_its_clien
     let first = shown.iter().position(|row| row.contains("Lease holders")).unwrap() + 1;
     let words = |row: &String| Vec::from_iter(row.split_whitespace()).join(" ");
     let expected =
-        ["│ not recorded 2 9.0s", "│ relay-a on web connected — —", "│ relay-b on web left 20s ago — —"];
+        ["│ not recorded 2 9.0s", "│ relay-a on web connected —", "│ relay-b on web left 20s ago —"];
     for (row, start) in shown[first..].iter().zip(expected) {
         assert!(words(row).starts_with(start), "{shown:#?}");
     }
@@ -225,4 +230,59 @@ fn the_section_says_why_it_has_no_client_and_needs_leases() {
     let without_leases = outbox(0, |s| s.counts.running = unknown("no column marks running jobs"));
     assert!(!text(&without_leases, SIZE).contains("Lease holders"));
     assert!(!text(&outbox(0, |s| s.ways.unrecorded.holders = false), SIZE).contains("not recorded"));
+}
+
+/// Two relays claim each second. At `END - 90` the first one stops, and `change` makes each later sample.
+fn with_relays(change: impl Fn(u64, &mut Sample)) -> App {
+    const STOP: u64 = END - 90;
+    let mut app = connected(setup());
+    for second in END - 110..=END {
+        let mut s = outbox_sample(second, 0);
+        let relay = |name: &str, address: &str, claimed: u64| WorkingClient {
+            worker: format!("{name} on {address}"),
+            name: name.to_owned(),
+            address: address.to_owned(),
+            since: quiet(0).taken_at,
+            last_claim: Some(quiet(claimed).taken_at),
+            last_statement: Some(quiet(claimed).taken_at),
+            keeps_session: true,
+            ..WorkingClient::default()
+        };
+        s.clients.working =
+            vec![relay("relay-1", "10.0.0.7", second.min(STOP)), relay("relay-2", "10.0.0.8", second)];
+        if second > STOP {
+            change(second - STOP, &mut s);
+        }
+        s.clients.working_since = Some(quiet(0).taken_at);
+        s.activity.sessions = Reading::exact(WorkerSessions::default(), s.taken_at);
+        send(&mut app, second as f64, Message::Sample(Box::new(s)));
+    }
+    app
+}
+
+#[test]
+fn a_relay_that_hangs_is_marked_under_a_healthy_verdict() {
+    let mut app = with_relays(|_, _| {});
+    assert_shows(
+        &app,
+        SIZE,
+        &["✔ healthy", "relay-1 on 10.0.0.7 may hang", "○ relay-1 10.0.0.7", "1m ago"],
+    );
+    keys(&mut app, "4");
+    assert_shows(&app, SIZE, &["1 of 2 claims", "connects from", "last claim", "hung 90"]);
+}
+
+#[test]
+fn relays_that_were_seen_to_leave_are_the_cause() {
+    let all_leave = |holds: bool| {
+        with_relays(move |quiet_s, s| {
+            *s = outbox_sample(END - 90 + quiet_s, quiet_s as i64);
+            if holds {
+                let expires = Some(quiet(END - 80).taken_at);
+                hold(s, vec![Lease { expires, ..lease(END - 90, 7, "", 0, 10) }], &[]);
+            }
+        })
+    };
+    assert_shows(&all_leave(false), SIZE, &["probably no worker", "sessions ended", "left 1m"]);
+    assert_shows(&all_leave(true), SIZE, &["hung or gone", "restart the workers"]);
 }

@@ -84,6 +84,7 @@ impl Figures {
 
 /// The worker of a row that holds a job. A row lock names it as `pid 71 (pod-1)`.
 fn worker_in(row: &str) -> Option<String> {
+    let row = row.replace(" on the local socket", "");
     let mut words = row.split_whitespace().skip_while(|word| !word.contains("pod-"));
     let name = words.next()?.trim_matches(['(', ')']);
     // Its state may come before its jobs, such as `left 2m ago`.

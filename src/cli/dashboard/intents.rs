@@ -19,10 +19,10 @@ use crate::cli::worker_status::WorkerStatus;
 use crate::config::WorkerSettings;
 use crate::demo::Demo;
 use crate::model::{
-    ActionEvent, DrainEvent, Ended, FailedRuns, Intent, LeftOut, Message, MessageSink, Operation, Preview,
-    TableEvent, TableIntent, UnrecordedFailure, WorkReview, WorkerEvent,
+    ActionEvent, DrainEvent, Ended, FailedRuns, Holder, Intent, LeftOut, Message, MessageSink, Operation,
+    Preview, TableEvent, TableIntent, UnrecordedFailure, WorkReview, WorkerEvent,
 };
-use crate::operations::{Operator, Stopper, failed_preview};
+use crate::operations::{Operator, Stopper, failed_preview, operator_name};
 use crate::postgres::Listener;
 use crate::queue::profile::Profile;
 use crate::queue::{LocalReports, QueueError};
@@ -278,7 +278,7 @@ impl EmbeddedWorker {
 
     fn new_setup(&self, settings: WorkerSettings) -> worker::Setup {
         worker::Setup {
-            name: worker::unique_name(),
+            name: Holder::name_of_drain(&operator_name(), &worker::random_tail()),
             conninfo: self.parts.conninfo.clone(),
             profiles: Vec::new(),
             settings,

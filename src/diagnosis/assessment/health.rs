@@ -11,6 +11,7 @@ use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::deaths::about_deaths;
 use crate::diagnosis::state::jobs::failures::{are_ends_reported, awaits_successes, may_show_successes};
 use crate::diagnosis::state::jobs::schedules::Timing;
+use crate::diagnosis::state::workers::words::about_hung_clients;
 use crate::model::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
@@ -45,7 +46,7 @@ pub(crate) struct Health {
     pub(super) reads: Answer,
     /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
     pub awaits_a_start: bool,
-    /// What a healthy line adds: the deaths of the last hour, and recurring jobs that have failed or are absent.
+    /// What a healthy line adds: workers that hang, the deaths of the last hour, and recurring jobs that have failed or are absent.
     pub remarks: Vec<String>,
     /// What's only assumed: which rows wait, that a named queue exists, and the zone of their times. That holds for any verdict.
     pub assumptions: Option<String>,
@@ -181,7 +182,9 @@ fn assumptions(sample: &Sample) -> Option<String> {
 }
 
 fn remarks(facts: Facts<'_>) -> Vec<String> {
-    let mut remarks = Vec::from_iter(about_deaths(facts));
+    let mut remarks = Vec::from_iter(about_hung_clients(facts));
+    remarks.extend(facts.about_only_drains());
+    remarks.extend(about_deaths(facts));
     let schedules = facts.schedules();
     let mut failed = schedules.iter().filter(|of| of.has_failed());
     if let Some(first) = failed.next() {

@@ -5,7 +5,7 @@ use super::{
 };
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::rule::summary::{NextStep, Summary};
 use crate::diagnosis::state::workers::presence::{Presence, has_fresh_crash, presence, unattended};
 use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::model::{JobMatch, JobState, RosterEntry, Trouble};
@@ -25,9 +25,21 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(|facts, row| vec![Summary { stuck: abandoned_jobs(facts), ..row }]),
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Workers,
     remedies: &[Remedy::StartWorker, Remedy::Release],
+}
+
+/// A worker that hangs may still finish the jobs whose leases have expired, and a drain would take those first.
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    if facts.are_hung_or_gone() {
+        return vec![
+            Summary { step: Some(NextStep::restart_workers()), ..row }
+                .without(Remedy::StartWorker)
+                .without(Remedy::Release),
+        ];
+    }
+    vec![Summary { stuck: abandoned_jobs(facts), ..row }]
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -39,6 +51,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     case.never_had_worker = !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker);
     let has_crashed = abandoned_jobs(facts).is_some() || has_fresh_crash(facts);
     case.is_young &= !has_crashed;
+    // Such workers may still be on a timer, so only the harm pages.
+    if facts.is_absence_only_observed() {
+        (case.never_had_worker, case.is_beyond_broken_for) = (false, false);
+    }
     Judged { case, ..judged }
 }
 
@@ -86,15 +102,18 @@ fn find_absence(facts: Facts<'_>) -> Judged {
         _ => facts.waiting(),
     };
     // The key that's offered then only releases jobs.
-    if !facts.leases().is_empty() {
+    if !facts.leases().is_empty() && !facts.are_hung_or_gone() {
         what = format!("{START_WORKERS} · {what}");
     }
     match presence(facts) {
         Presence::Alive(workers) => Judged::good(format!("{} alive", count(workers as u64))),
         Presence::Unrecorded => Judged::good("none reports, but jobs are worked on"),
         Presence::Unseen => Judged::good(figure),
-        Presence::ProbablyGone(why) => Judged { title: Some("probably no worker"), ..Judged::bad(figure) }
-            .because(format!("{why} · {what}")),
+        Presence::ProbablyGone(why) => {
+            let title =
+                if facts.are_hung_or_gone() { "workers hung or gone" } else { "probably no worker" };
+            Judged { title: Some(title), ..Judged::bad(figure) }.because(format!("{why} · {what}"))
+        }
         Presence::Gone { last, why } => {
             let culprit = last.map(Culprit::Worker);
             Judged::bad(figure).blaming(culprit).because(format!("{why} · {what}"))

@@ -63,7 +63,6 @@ fn judge(facts: Facts<'_>) -> Judged {
     super::with_cause(facts, judged)
 }
 
-/// A hand-written table never proves that its workers are gone.
 fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     // A worker that hangs may still finish the jobs whose leases have expired, and a drain would take those first.
     let may_hang = facts.is_expiry_a_consequence() && facts.about_missing_workers().is_none();

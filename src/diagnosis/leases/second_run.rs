@@ -9,7 +9,7 @@ const QUICK_S: f64 = 2.0;
 
 /// Whether the job seems to need more time than its lease gives it.
 pub(in crate::diagnosis) fn is_worrying(facts: Facts<'_>, lease: &Lease) -> bool {
-    if lease.run.taken_over_after_s.is_none() {
+    if lease.run.taken_over_after_s.is_none() || facts.roster().is_inherited(lease) {
         return false;
     }
     if lease.run.is_taken_over_again {

@@ -196,7 +196,10 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
         Standing::Expired => explain_abandoned(&lease, None, facts),
         standing => explain_locked(&lease, standing, facts),
     };
-    if let Some(text) = second_run::seen(facts, &lease).or_else(|| second_run::suspected(facts, job)) {
+    if facts.roster().is_inherited(&lease) {
+        why.text += " · its previous worker has gone";
+    } else if let Some(text) = second_run::seen(facts, &lease).or_else(|| second_run::suspected(facts, job))
+    {
         why.text += &format!(" · it {text}");
     }
     why

@@ -21,6 +21,8 @@ const CLOSED_AFTER: TimeDelta = TimeDelta::seconds(10);
 const JITTER: TimeDelta = TimeDelta::seconds(1);
 /// A session may be polling once it was seen in this many transactions.
 const POLLS: u32 = 3;
+/// A session has served more than one poll if it was seen to claim for this long.
+const LASTS: TimeDelta = TimeDelta::seconds(5);
 
 /// How the sessions of a queue's workers are recognized. Queues with the same text share a sign.
 #[derive(Clone, Debug)]
@@ -61,6 +63,21 @@ impl<'a> Sign<'a> {
     }
 }
 
+/// One session's claims with one sign.
+#[derive(Clone, Debug)]
+pub(super) struct SeenClaims {
+    sign: String,
+    count: u32,
+    first: DateTime<Utc>,
+    pub last: DateTime<Utc>,
+}
+
+impl SeenClaims {
+    pub(super) fn are_several(&self) -> bool {
+        self.count >= POLLS && self.last - self.first >= LASTS
+    }
+}
+
 /// The claims that one session was seen to make.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Claiming {
@@ -69,6 +86,7 @@ pub(super) struct Claiming {
     sure_signs: Vec<String>,
     /// The signs of claims that its transactions may hide.
     pub possible_signs: Vec<String>,
+    claims: Vec<SeenClaims>,
     transactions: u32,
     first_claim: Option<DateTime<Utc>>,
     is_kept: bool,
@@ -90,6 +108,33 @@ impl Claiming {
         }
         add_new(&mut self.signs, signs);
         add_new(&mut self.possible_signs, possible_signs);
+    }
+
+    /// Adds a statement that's a claim with the signs in `claims`, or may hide one with `possible_signs`.
+    pub(super) fn count(&mut self, claims: &[String], possible_signs: &[String], began: DateTime<Utc>) {
+        for sign in claims {
+            if self.claims_of(sign).is_none() {
+                self.claims.push(SeenClaims { sign: sign.clone(), count: 1, first: began, last: began });
+            }
+        }
+        for seen in self.claims.iter_mut().filter(|seen| seen.last < began) {
+            if claims.contains(&seen.sign) || possible_signs.contains(&seen.sign) {
+                (seen.count, seen.last) = (seen.count.saturating_add(1), began);
+            }
+        }
+    }
+
+    pub(super) fn claims_of(&self, sign: &str) -> Option<&SeenClaims> {
+        self.claims.iter().find(|seen| seen.sign == sign)
+    }
+
+    pub(super) fn has_claimed(&self) -> bool {
+        !self.sure_signs.is_empty()
+    }
+
+    /// Whether it has run several transactions that may hide such claims.
+    pub(super) fn may_poll(&self, sign: &String) -> bool {
+        self.is_kept && self.transactions >= POLLS && self.possible_signs.contains(sign)
     }
 
     pub(super) fn confirm(&mut self, sure_signs: &[String]) {

@@ -17,7 +17,7 @@ use crate::text::{channel_after, without_line_comments};
 
 pub(crate) const MAX_SESSIONS: usize = 2000;
 /// No screen has more rows.
-const MAX_CLIENTS: usize = 100;
+pub(super) const MAX_CLIENTS: usize = 100;
 /// How long a session that has ended waits for its successor.
 const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
 /// Sessions of one client that end within this time were lost together.
@@ -29,7 +29,7 @@ const RETURNS_WITHIN: TimeDelta = TimeDelta::seconds(15);
 /// A session may start while a pass reads the list.
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Client {
     pub address: String,
     pub user: String,
@@ -39,9 +39,12 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    fn name(&self) -> String {
-        let name = if self.application.is_empty() { &self.user } else { &self.application };
-        format!("{name} on {}", self.address)
+    pub(super) fn name(&self) -> String {
+        format!("{} on {}", self.short_name(), self.address)
+    }
+
+    pub(super) fn short_name(&self) -> &str {
+        if self.application.is_empty() { &self.user } else { &self.application }
     }
 }
 
@@ -60,7 +63,13 @@ pub(crate) struct Backend {
     pub sure_signs: Vec<String>,
     /// Those that it may hide, such as a COMMIT.
     pub possible_signs: Vec<String>,
+    /// Those of which it's a claim, and no other statement of a worker.
+    pub claims: Vec<String>,
     pub statement_began: Option<DateTime<Utc>>,
+    /// When its last statement ended. That's now, unless it's idle.
+    pub last_used: Option<DateTime<Utc>>,
+    /// For a session of pgwake's drain: the tables that its last statement names, if any.
+    pub drained_tables: Option<Vec<String>>,
 }
 
 impl Backend {
@@ -74,19 +83,19 @@ impl Backend {
 
 /// A session that listens or claims.
 #[derive(Clone, Debug, Default)]
-struct Listener {
-    started: DateTime<Utc>,
-    client: Client,
-    channels: Vec<String>,
+pub(super) struct Listener {
+    pub started: DateTime<Utc>,
+    pub client: Client,
+    pub channels: Vec<String>,
     /// Whether it was seen to run LISTEN. Otherwise it only took the place of a listener.
     ran_listen: bool,
     /// Whether its last statement is LISTEN. Then its successor's will be, too.
     does_nothing_else: bool,
     seen_at: DateTime<Utc>,
-    claiming: Claiming,
+    pub claiming: Claiming,
     is_successor: bool,
     /// Whether its last statement is a pooler's reset, so that it may serve nobody.
-    is_reset: bool,
+    pub is_reset: bool,
 }
 
 impl Listener {
@@ -158,6 +167,10 @@ pub(super) struct Listeners {
 impl Listeners {
     pub(super) fn pids(&self) -> impl Iterator<Item = i32> {
         self.live.keys().copied()
+    }
+
+    pub(super) fn live(&self) -> &HashMap<i32, Listener> {
+        &self.live
     }
 
     /// Sessions that were idle since then, and aren't followed, have nothing new.
@@ -377,20 +390,12 @@ impl Listeners {
         listening.is_empty() || listening.contains(&client)
     }
 
-    pub(super) fn listening_clients(&self, queue: &Queue) -> Vec<ConnectedClient> {
-        self.clients(|session| are_of(&session.channels, queue))
-    }
-
-    /// Those that were seen to claim or to listen, even if they have been idle since.
-    pub(super) fn working_clients(&self, queue: &Queue) -> Vec<ConnectedClient> {
-        let sign = Sign::of(queue).text;
-        self.clients(|session| session.claiming.is_sure_of(&sign) || are_of(&session.channels, queue))
-    }
-
     /// By name, so that a sample changes only if they do.
-    fn clients(&self, counts: impl Fn(&Listener) -> bool) -> Vec<ConnectedClient> {
+    pub(super) fn listening_clients(&self, queue: &Queue) -> Vec<ConnectedClient> {
         let mut clients: BTreeMap<String, ConnectedClient> = BTreeMap::new();
-        for session in self.live.values().filter(|session| session.client.is_here && counts(session)) {
+        for session in
+            self.live.values().filter(|session| session.client.is_here && are_of(&session.channels, queue))
+        {
             let worker = session.client.name();
             let client = clients.entry(worker.clone()).or_insert(ConnectedClient {
                 worker,
@@ -415,6 +420,7 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
     if let Some(began) = backend.statement_began {
         claiming.add(&backend.signs, &backend.possible_signs, began);
         claiming.confirm(&backend.sure_signs);
+        claiming.count(&backend.claims, &backend.possible_signs, began);
     }
     let mut does_nothing_else = false;
     for statement in without_line_comments(&backend.statement).split(';') {

@@ -9,6 +9,7 @@ mod listeners;
 mod losses;
 mod reconnects;
 mod server;
+mod working;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ pub(crate) use listeners::{Backend, Client, MAX_SESSIONS};
 pub(crate) use losses::LossCounts;
 use reconnects::Reconnects;
 pub(crate) use server::ServerSessions;
+use working::{WorkingClients, drains_of};
 
 const OWN_SCHEMA: &str = "pgwake";
 const ONLY_OWN_CLAIMS: &str =
@@ -71,6 +73,7 @@ pub(super) struct ClientMemory {
     reconnects: Reconnects,
     departures: Departures,
     arrivals: Arrivals,
+    working: WorkingClients,
     has_had_reports: bool,
     has_had_listener: bool,
     was_usage_zero: bool,
@@ -93,7 +96,8 @@ impl ClientMemory {
         if !server.is_behind_pooler {
             self.departures.update(queue, &server.listeners, sample);
             sample.clients.listeners = server.listeners.listening_clients(queue);
-            sample.clients.working = server.listeners.working_clients(queue);
+            self.working.update(queue, server, sample);
+            sample.clients.drains = drains_of(queue, server);
             self.arrivals.update(&server.listeners.worker_sessions(queue), sample);
         }
         let has_listener = server.listeners.has_listener_of(queue);

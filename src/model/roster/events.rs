@@ -21,6 +21,8 @@ pub(crate) enum RosterChange {
     NamelessSessionEnded,
     /// The session showed only its transactions, so it may be another program's.
     UnclearSessionEnded,
+    /// Another worker runs a job that it held when it left. Its name is empty if the table has none.
+    TakenOver,
 }
 
 #[derive(Clone, Debug, PartialEq)]

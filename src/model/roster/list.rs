@@ -4,24 +4,39 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, Utc};
 
+use super::clients::RosterClient;
 use super::events::RosterEvent;
 use super::locks::{LockSpan, LockStreak};
 use super::sessions::{EndedSession, FirstSession};
 use super::status::{WorkerEvidence, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
-use crate::model::Ways;
+use crate::model::{Lease, Ways};
 
 /// Seconds that a worker gets after a lock on the table, where its leases follow no heartbeat.
 const TO_CATCH_UP_S: f64 = 30.0;
+
+/// A job whose holder has gone.
+#[derive(Clone, Debug)]
+pub(super) struct Orphan {
+    pub lease: Lease,
+    /// The job's next run.
+    pub heir: Option<Lease>,
+    pub seen_at: DateTime<Utc>,
+}
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Roster {
     pub taken_at: DateTime<Utc>,
     pub workers: Vec<RosterEntry>,
+    pub clients: Vec<RosterClient>,
+    /// The names of pgwake's drains that have a session for this queue.
+    pub drains: Vec<String>,
     /// What the previous roster didn't know.
     pub events: Vec<RosterEvent>,
     /// When the last of the workers' sessions ended, if nothing has shown a worker since.
     pub all_left_at: Option<DateTime<Utc>>,
+    /// When the last of the clients that had kept their sessions left, if nothing has shown a worker since. That holds on any table.
+    pub deserted_at: Option<DateTime<Utc>>,
     /// The last lock on the table, which may be over.
     pub last_lock: Option<LockSpan>,
     pub lock_streak: Option<LockStreak>,
@@ -33,6 +48,11 @@ pub(crate) struct Roster {
     pub(super) ended_sessions: Vec<EndedSession>,
     pub(super) first_session: FirstSession,
     pub(super) last_arrival: Option<DateTime<Utc>>,
+    /// By the job's id.
+    pub(super) orphans: HashMap<String, Orphan>,
+    /// Whether a drain would show by its sessions.
+    pub(super) sees_drains: bool,
+    pub(super) last_drained: Option<DateTime<Utc>>,
     pub(super) has_dead_of_library: bool,
     /// Whether the sample had all rows of workers.
     pub(super) is_whole: bool,

@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 
+use super::clients::ClientState;
 use super::leases::last_renewal;
 use super::list::Roster;
 use super::locks::{LockSpan, LockStreak};
-use super::status::{Death, WorkerState, WorkerStatus};
+use super::status::{Death, WorkerEvidence, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
-use super::{events, members, sessions};
+use super::{clients, events, members, sessions};
 use crate::model::{Holder, Lease, Sample};
 
 impl Roster {
@@ -26,6 +27,11 @@ impl Roster {
             lock_streak: LockStreak::next(self.lock_streak, self.taken_at, sample),
             taken_at: sample.taken_at,
             workers: members::list(&self.workers, sample, last_lock),
+            clients: clients::list(&self.clients, self.taken_at, sample),
+            drains: sample.clients.drains.clone(),
+            sees_drains: sample.clients.working_since.is_some()
+                && sample.evidence.hidden.value().is_none_or(|hidden| hidden.sessions == 0),
+            last_drained: self.last_drained.filter(|at| *at <= sample.taken_at),
             has_named_holder: self.has_named_holder || holders.iter().any(|it| Holder::is_name(&it.name)),
             has_unnamed_holder: self.has_unnamed_holder
                 || holders.iter().any(|it| !Holder::is_name(&it.name)),
@@ -49,7 +55,17 @@ impl Roster {
         let renewals = leases.iter().filter_map(|lease| last_renewal(&sample.ways, lease));
         let last_heartbeat = roster.alive().filter_map(RosterEntry::last_heartbeat).chain(renewals).max();
         roster.all_left_at = sessions::all_left_at(sample, &roster.ended_sessions, last_heartbeat);
+        // A drain's last results are written just before its sessions end.
+        if !roster.drains.is_empty() || !self.drains.is_empty() {
+            roster.last_drained = Some(sample.taken_at);
+        }
+        if roster.drains.is_empty() {
+            let left_at = clients::deserted_at(&roster.clients, sample, roster.last_drained);
+            roster.deserted_at = left_at.filter(|at| last_heartbeat <= Some(*at));
+        }
+        roster.link_clients(sample);
         roster.judge(leases);
+        roster.follow_takeovers(self, sample);
 
         let before = members::by_key(&self.workers);
         for worker in &roster.workers {
@@ -75,9 +91,26 @@ impl Roster {
         }
     }
 
+    /// For a worker without a row or a lease. Its jobs may be too short to be seen, but its sessions aren't.
+    fn status_by_client(&self, worker: &RosterEntry) -> Option<WorkerStatus> {
+        let client = self.client_of(&worker.name);
+        match client.map(|client| client.state) {
+            Some(ClientState::Claims) => {
+                Some(WorkerStatus::new(WorkerEvidence::Claim, client?.seen.last_claim?))
+            }
+            Some(ClientState::Left(at)) if client?.seen.keeps_session && worker.last_claim <= Some(at) => {
+                Some(WorkerStatus::new(WorkerEvidence::SessionEnded, at))
+            }
+            _ => Some(WorkerStatus::new(WorkerEvidence::AllSessionsEnded, self.deserted_at?)),
+        }
+    }
+
     /// A worker is missing if each of its leases says so. One of them with a heartbeat makes it active.
     fn status_of(&self, worker: &RosterEntry, held: &[&Lease]) -> WorkerStatus {
         let own = self.status_without_leases(worker);
+        if held.is_empty() && worker.is_known_by_leases() && !own.is_missing() {
+            return self.status_by_client(worker).unwrap_or(own);
+        }
         let mut missing: Option<WorkerStatus> = None;
         for lease in held {
             let status = self.of_lease(lease);

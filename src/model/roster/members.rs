@@ -10,7 +10,7 @@ use crate::model::{Reading, Sample, Trouble, bounds};
 
 /// A worker with short jobs would otherwise come and go with every sample. The graphs usually go back this far.
 const HOLDER_KEPT_FOR: TimeDelta = TimeDelta::minutes(15);
-const LEAVER_KEPT_FOR: TimeDelta = TimeDelta::hours(1);
+pub(super) const LEAVER_KEPT_FOR: TimeDelta = TimeDelta::hours(1);
 /// Of the workers that the sample doesn't have, the newest stay. Some take a new name for each job.
 pub(super) const MOST_REMEMBERED: usize = 200;
 
@@ -161,12 +161,22 @@ fn remembered<'a>(absent: impl Iterator<Item = &'a RosterEntry>, sample: &Sample
     let mut kept: Vec<&RosterEntry> = Vec::new();
     for old in absent {
         let kept_for = if old.is_known_by_leases() { HOLDER_KEPT_FOR } else { LEAVER_KEPT_FOR };
-        if sample.taken_at - old.last_listed < kept_for || has_work_stood_since(old, sample) {
+        if sample.taken_at - old.last_listed < kept_for
+            || has_work_stood_since(old, sample)
+            || old.status.is_missing() && is_incident_open(sample)
+        {
             kept.push(old);
         }
     }
     kept.sort_by(|a, b| (b.last_listed, &a.name).cmp(&(a.last_listed, &b.name)));
     kept.into_iter().take(MOST_REMEMBERED).map(|old| without_row(old, sample)).collect()
+}
+
+/// Whether jobs have waited or been left for so long that somebody may ask who has gone.
+pub(super) fn is_incident_open(sample: &Sample) -> bool {
+    const WAITED_S: f64 = 10.0;
+    sample.vitals.oldest_ready.value().copied().flatten() >= Some(WAITED_S)
+        || sample.counts.expired.value() > Some(&0)
 }
 
 /// Whether jobs wait, and none has moved since this worker was last there.

@@ -1,6 +1,7 @@
 //! The one judgement of a queue's workers: for each its state, since when, and the evidence.
 //!
 //! A roster is made once for each sample, from that sample and the previous roster. Everything else only words it.
+//! It has the holders of leases, the workers with a row of their own, and the clients whose sessions claim or listen (`clients.rs`).
 //!
 //! | state | evidence |
 //! |---|---|
@@ -13,19 +14,25 @@
 //! and still counts as alive in the metrics. Only a proven [`Death`] changes what an action may do, because a worker without a
 //! heartbeat may still run its job.
 
+#[cfg(test)]
+mod client_tests;
+mod clients;
 mod events;
 mod figures;
 mod leases;
+mod links;
 mod list;
 mod locks;
 mod make;
 mod members;
 mod sessions;
 mod status;
+mod takeovers;
 #[cfg(test)]
 mod tests;
 mod worker;
 
+pub(crate) use clients::{ClientState, RosterClient};
 pub(crate) use events::{RosterChange, RosterEvent};
 pub(crate) use list::Roster;
 pub(crate) use status::{Death, WorkerEvidence, WorkerState, WorkerStatus};

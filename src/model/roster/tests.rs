@@ -6,7 +6,7 @@ use crate::model::{
     Arrival, Departure, Holder, Lease, LibraryWorker, Reading, Rescue, Sample, WorkerSessions,
 };
 
-fn at(second: i64) -> DateTime<Utc> {
+pub(super) fn at(second: i64) -> DateTime<Utc> {
     DateTime::UNIX_EPOCH + TimeDelta::seconds(second)
 }
 
@@ -26,11 +26,11 @@ fn with_heartbeats(second: i64, workers: &[(&str, i64)]) -> Sample {
     sample
 }
 
-fn lease(holder: &str, since: i64) -> Lease {
+pub(super) fn lease(holder: &str, since: i64) -> Lease {
     Lease { id: holder.to_owned(), holder: holder.to_owned(), since: Some(at(since)), ..Lease::default() }
 }
 
-fn with_leases(second: i64, leases: &[Lease]) -> Sample {
+pub(super) fn with_leases(second: i64, leases: &[Lease]) -> Sample {
     let mut sample = Sample::empty("jobs", at(second));
     sample.ways.is_foreign = true;
     sample.ways.may_disconnect = true;
@@ -46,7 +46,7 @@ fn with_leases(second: i64, leases: &[Lease]) -> Sample {
     sample
 }
 
-fn departure(application: &str, second: i64) -> Departure {
+pub(super) fn departure(application: &str, second: i64) -> Departure {
     Departure {
         worker: format!("{application} on local"),
         application: application.to_owned(),

@@ -64,6 +64,32 @@ pub struct ConnectedClient {
     pub since: DateTime<Utc>,
 }
 
+/// A client that was seen to claim or to listen, and still has a session that may do so.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WorkingClient {
+    /// Its application and address.
+    pub worker: String,
+    /// Its `application_name`, which may be the name in its leases.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub application: String,
+    /// Its application, or else its role.
+    pub name: String,
+    pub address: String,
+    pub pids: Vec<i32>,
+    /// When the oldest of these sessions began.
+    pub since: DateTime<Utc>,
+    /// In a session that was seen to claim, each transaction counts as a claim.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_claim: Option<DateTime<Utc>>,
+    /// When any of its sessions last ran a statement, or was in a transaction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_statement: Option<DateTime<Utc>>,
+    /// Whether one of its sessions has lasted for several claims.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_session: bool,
+}
+
 /// A session has begun that listens or claims, and it takes the place of none of the same client.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -174,9 +200,17 @@ pub struct Clients {
     pub arrivals: Vec<Arrival>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub listeners: Vec<ConnectedClient>,
-    /// The clients that were seen to claim or to listen.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub working: Vec<ConnectedClient>,
+    pub working: Vec<WorkingClient>,
+    /// Since when that list has been whole. A client that was on it since, and is missing now, has no session left.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub working_since: Option<DateTime<Utc>>,
+    /// The addresses whose sessions pass from one client to another. The list leaves them out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub poolers: Vec<String>,
+    /// The names of pgwake's drains that have a session for this queue.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub drains: Vec<String>,
     /// Whether pgwake sees all sessions, and none was seen to listen for this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_listener: bool,

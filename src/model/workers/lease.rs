@@ -210,6 +210,22 @@ pub struct Holder {
 impl Holder {
     pub(crate) const STARTS_OF_DESCRIPTIONS: [&str; 4] = ["a ", "an ", "no ", "lease "];
 
+    /// How the name of a dashboard's own worker begins. `listeners.sql` looks for this.
+    const DRAIN: &str = "drain:";
+
+    /// `drain:ops@bastion:gpjs`. The server cuts an application name at 63 bytes, so a long user or host loses its end.
+    pub(crate) fn name_of_drain(operator: &str, tail: &str) -> String {
+        let (user, host) = operator.split_once('@').unwrap_or((operator, ""));
+        let (user, host) = (&user[..user.floor_char_boundary(16)], &host[..host.floor_char_boundary(20)]);
+        format!("{}{user}@{host}:{tail}", Self::DRAIN)
+    }
+
+    /// Who has started this worker, if it's a drain.
+    pub(crate) fn operator_of_drain(holder: &str) -> Option<&str> {
+        let (operator, _) = holder.strip_prefix(Self::DRAIN)?.rsplit_once(':')?;
+        operator.contains('@').then_some(operator)
+    }
+
     /// Whether this is a worker's name. Where a table has none, its profile gives a description, such as `a worker of mail`.
     pub(crate) fn is_name(holder: &str) -> bool {
         !holder.is_empty() && !Self::STARTS_OF_DESCRIPTIONS.iter().any(|start| holder.starts_with(start))

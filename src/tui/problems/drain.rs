@@ -30,7 +30,9 @@ pub(super) fn notes(ui: Ui<'_>, verdict: &Diagnosis) -> Vec<String> {
         return vec![format!("stopping: waiting up to {left} for {jobs} · {key} ends the wait")];
     }
     if !is_draining(ui) {
-        return Vec::new();
+        // Only a healthy verdict has this note itself.
+        let of_others = ui.app.finding_facts(ui.now).and_then(|facts| facts.about_only_drains());
+        return Vec::from_iter(of_others.filter(|note| !verdict.notes.contains(note)));
     }
     let mut notes = Vec::from_iter(progress(ui).map(|progress| describe(ui, progress)));
     notes.extend(forecast(ui));

@@ -6,7 +6,7 @@ use super::{App, QueueState};
 use crate::diagnosis::FleetView;
 use crate::export;
 use crate::export::report::{Entry, QueueReport, Report};
-use crate::model::{Intent, Now};
+use crate::model::{Intent, Now, RosterChange};
 
 /// Shows the report, and copies it.
 pub(super) fn hand_over(app: &mut App, now: Now) -> Intent {
@@ -26,7 +26,10 @@ fn report(app: &App, now: Now) -> Report<'_> {
     let others =
         world.queues.iter().filter(|queue| app.queue().is_none_or(|shown| shown.name != queue.name));
     let is_trouble = |line: &&Line| {
-        !line.is_action() && !matches!(line.tone, Tone::Info | Tone::Back) || line.kind == Kind::Outage
+        let is_departure = matches!(line.kind, Kind::Workers(change, _) if !matches!(change, RosterChange::Started | RosterChange::SessionBegan));
+        !line.is_action() && !matches!(line.tone, Tone::Info | Tone::Back)
+            || line.kind == Kind::Outage
+            || is_departure
     };
     // The report's times are the server's, as in the verdict.
     let offset = app.server_now(now) - shown.wall;

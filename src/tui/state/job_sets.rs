@@ -74,6 +74,9 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
     };
     let is_release = action == JobAction::Release;
     match app.list() {
+        List::Workers if app.selected_worker().is_some_and(|line| line.is_only_client) => {
+            Err("nothing says which jobs this client holds; select their leases".to_owned())
+        }
         List::Workers => all(JobMatch { workers: Some(vec![id]), live: is_release, ..JobMatch::default() }),
         List::Causes => all(of_cause(id, action)),
         List::Types => {

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::{Facts, Level};
-use crate::model::{Death, Holder, Lease, Sample, WorkerEvidence, WorkerStatus};
+use crate::model::{ClientState, Death, Holder, Lease, Sample, WorkerEvidence, WorkerStatus};
 use crate::text::{age, ago, at_most_ago, width};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::WorkerLine;
@@ -93,6 +93,10 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine, cells: usize) 
     if !line.has_heartbeats() && !Holder::is_name(&line.name) {
         return ui.piece("not named", Role::Dim);
     }
+    let client = line.client.as_ref().map(|client| client.state);
+    if line.is_only_client || matches!(client, Some(ClientState::Hung(_))) {
+        return client_state(ui, line, client.unwrap_or_default());
+    }
     match evidence {
         WorkerEvidence::Nothing | WorkerEvidence::SomeSessionEnded => match since.max(line.last_claim) {
             Some(at) => ui.piece(
@@ -121,6 +125,19 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine, cells: usize) 
             let text = format!("left {}", ago(seconds));
             if line.holds_leases() { missing(text) } else { ui.piece(text, Role::Dim) }
         }
+    }
+}
+
+fn client_state(ui: Ui<'_>, line: &WorkerLine, state: ClientState) -> Piece {
+    let seconds = |at: DateTime<Utc>| (ui.app.server_now(ui.now) - at).as_seconds_f64();
+    match state {
+        ClientState::Left(at) => ui.piece(format!("left {}", ago(seconds(at))), Role::Dim),
+        ClientState::Unseen(at) => ui.piece(format!("seen {}", ago(seconds(at))), Role::Dim),
+        _ if ui.app.is_stale(ui.now) => ui.piece("unknown", Role::Dim),
+        ClientState::Hung(at) => ui.piece(format!("hung {}", age(seconds(at))), Role::Warn),
+        ClientState::Claims => ui.piece("● active", Role::Ok),
+        ClientState::Connected if line.here => ui.piece("this pgwake", Role::Ok),
+        ClientState::Connected => ui.piece("connected", Role::Text),
     }
 }
 

@@ -17,7 +17,8 @@ pub(super) fn dialog(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
     if current.is_none() {
         rows.insert(0, no_longer_listed(ui));
     }
-    rows.extend([Vec::new(), key_hints(ui, &[("Enter", "show its leases"), ("Esc", "back")])]);
+    let keys = [("Enter", "show its leases"), ("Esc", "back")];
+    rows.extend([Vec::new(), key_hints(ui, &keys[usize::from(kept.is_only_client)..])]);
     rows
 }
 
@@ -51,12 +52,29 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
 pub(in crate::tui) fn further_facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows {
     let now = ui.app.server_now(ui.now);
     let mut rows = Rows::new();
+    rows.extend(fields(
+        ui,
+        [("operator", Holder::operator_of_drain(&line.name).unwrap_or_default().to_owned())],
+        cells,
+    ));
+    if let Some(client) = &line.client {
+        let pids = Vec::from_iter(client.seen.pids.iter().map(|pid| format!("pid {pid}")));
+        let last = client.seen.last_statement.map(|at| ago((now - at).as_seconds_f64()));
+        let known = [
+            ("client", client.name().to_owned()),
+            ("sessions", pids.join(", ")),
+            ("last active", last.unwrap_or_default()),
+        ];
+        rows.extend(fields(ui, known, cells));
+    }
     if let Some(report) = &line.row {
         rows.extend(report_rows(ui, report, now, cells));
     } else if let Some(worker) = &line.of_library {
         rows.extend(library_rows(ui, worker, now, cells));
     } else {
-        let text = if Holder::is_name(&line.name) {
+        let text = if line.is_only_client {
+            "Only its sessions are known. Nothing says which leases it holds, and it may be several processes."
+        } else if Holder::is_name(&line.name) {
             "It sends no heartbeats. Only its leases and sessions are known, and short jobs go unseen."
         } else {
             "The table doesn't say who holds these leases. They may belong to several workers."

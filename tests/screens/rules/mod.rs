@@ -139,6 +139,8 @@ fn the_lease_holders_hold_all_running_jobs() {
                 // The other rows are connected clients.
                 cells.truncate(1);
             }
+            // Nothing says what a client holds.
+            cells.retain(|cell| cell != "—");
             assert_eq!(sum(&cells), frame.running, "\n{frame}");
             compared += 1;
         }

@@ -103,7 +103,7 @@ pub(in crate::diagnosis) fn has_fresh_crash(facts: Facts<'_>) -> bool {
 
 /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
 pub(in crate::diagnosis) fn why_probably_no_worker(facts: Facts<'_>) -> Option<String> {
-    if facts.sample.ways.may_disconnect
+    if facts.sample.ways.may_disconnect && !facts.is_absence_only_observed()
         || has_leader(facts)
         || facts.retaken_job().is_some()
         || !facts.reports_no_workers()

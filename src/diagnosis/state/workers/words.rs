@@ -1,8 +1,8 @@
 //! Words for what the roster has against a worker. The verdict, the dialogs and the commands share them.
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Death, Holder, Lease, WorkerEvidence, WorkerState, WorkerStatus};
-use crate::text::{age, ago};
+use crate::model::{ClientState, Death, Holder, Lease, WorkerEvidence, WorkerState, WorkerStatus};
+use crate::text::{age, ago, count};
 
 const RESTARTED_SINCE: &str = "all workers have restarted since";
 /// A release doesn't help while no worker takes the jobs.
@@ -57,6 +57,22 @@ impl Facts<'_> {
         self.about_doubt(&lease.holder, self.roster().of_lease(lease)).unwrap_or_default()
     }
 
+    /// Whether the clients have left, and leases are still held. A pool also closes the idle sessions of a worker that hangs.
+    pub(in crate::diagnosis) fn are_hung_or_gone(&self) -> bool {
+        self.is_absence_only_observed() && !self.leases().is_empty()
+    }
+
+    /// Whether the clients have left a table whose profile doesn't say that workers keep a connection.
+    pub(in crate::diagnosis) fn is_absence_only_observed(&self) -> bool {
+        self.sample.ways.may_disconnect && self.roster().deserted_at.is_some()
+    }
+
+    /// Says so if no worker of the application shows a sign of life, but a drain does.
+    pub(crate) fn about_only_drains(&self) -> Option<String> {
+        let operators = self.roster().only_drains().join(", ");
+        (!operators.is_empty()).then(|| format!("only pgwake's drain ({operators}) is seen to work"))
+    }
+
     /// Says so if all workers have left or are silent, although their rows may still count as alive.
     pub(in crate::diagnosis) fn about_missing_workers(&self) -> Option<String> {
         about_ended_sessions(*self).or_else(|| {
@@ -69,7 +85,30 @@ impl Facts<'_> {
 
 /// Says so if pgwake saw the workers' sessions end, and nothing has shown a worker since.
 pub(in crate::diagnosis) fn about_ended_sessions(facts: Facts<'_>) -> Option<String> {
-    Some(about_all_sessions((facts.sample.taken_at - facts.roster().all_left_at?).as_seconds_f64()))
+    let roster = facts.roster();
+    if facts.are_hung_or_gone() {
+        return Some(format!(
+            "the workers are hung or gone: their sessions ended {}",
+            ago(facts.ago_s(roster.deserted_at?))
+        ));
+    }
+    Some(about_all_sessions(facts.ago_s(roster.all_left_at.or(roster.deserted_at)?)))
+}
+
+/// `relay-1 on 10.0.0.7 may hang: it has sent nothing for 13m, while others claim`.
+pub(in crate::diagnosis) fn about_hung_clients(facts: Facts<'_>) -> Option<String> {
+    let roster = facts.roster();
+    let mut hung = roster.clients.iter().filter(|client| client.is_hung());
+    let first = hung.next()?;
+    let ClientState::Hung(since) = first.state else { return None };
+    let (name, silence) = (first.name(), age(facts.ago_s(since)));
+    Some(match hung.count() {
+        0 => format!("{name} may hang: it has sent nothing for {silence}, while others claim"),
+        others => format!(
+            "{name} and {} more may hang: they send nothing, while others claim",
+            count(others as u64)
+        ),
+    })
 }
 
 fn about_all_sessions(ended_s: f64) -> String {

@@ -3,7 +3,7 @@
 
 mod budget;
 mod sections;
-mod unnamed_holders;
+mod unnamed_leases;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Constraint::{Fill, Length};
@@ -14,15 +14,13 @@ use crate::tui::state::lists::List;
 use crate::tui::widgets::figures::{self, Heights, Picture};
 use crate::tui::{Role, Ui, paint};
 use budget::{Budget, Wants};
-use unnamed_holders::UnnamedHolders;
 
 /// From this many columns, the evidence and the events stand side by side.
 const SIDE_BY_SIDE_FROM: u16 = 120;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let unnamed = UnnamedHolders::find(ui);
     let wants = Wants {
-        holders: sections::rows_of_holders(ui, &unnamed),
+        holders: sections::rows_of_holders(ui),
         types: sections::rows_of(ui, List::Types),
         types_first: ui.app.list() != List::Workers,
     };
@@ -36,7 +34,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             let lines = |all: Rect| Rect { y: all.y + skip, height, ..all };
             Picture { texts: lines(picture.texts), graphs: lines(picture.graphs), ..picture }
         };
-        sections::draw_holders(ui, buf, part(0, budget.holders), &unnamed);
+        sections::draw_holders(ui, buf, part(0, budget.holders));
         sections::draw_types(ui, buf, part(budget.holders, budget.types));
     }
     let below = below.inner(Margin::new(1, 0));

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::budget::RowCount;
-use super::unnamed_holders::{Line, UnnamedHolders};
+use super::unnamed_leases;
 use crate::diagnosis::Level;
 use crate::model::WorkerState;
 use crate::text::{count, pad_left};
@@ -26,6 +26,8 @@ const MARK: u16 = 2;
 const GAP: usize = 2;
 /// Columns are added only while names keep this many cells, or all that they need.
 const LONG_NAME: usize = 18;
+/// The same for clients, whose state and last claim both have to fit into 120 columns.
+const LONG_CLIENT_NAME: usize = 16;
 const SHORTEST_NAME: usize = 12;
 
 type Cells = Vec<Vec<Piece>>;
@@ -37,6 +39,7 @@ struct Section<'a, C: ColumnName> {
     notes: Vec<Piece>,
     /// The names, and then the columns that matter most. All but the first two need room.
     columns: &'a [C],
+    long_name: usize,
     rows: Vec<&'a C::Row>,
     name: fn(&C::Row) -> &str,
     mark: fn(Ui<'_>, &C::Row) -> Option<Level>,
@@ -54,59 +57,76 @@ pub(super) fn rows_of(ui: Ui<'_>, list: List) -> RowCount {
     RowCount { all: all.min(1_000) as u16, sick: table.ranking.sick.min(1_000) as u16 }
 }
 
-pub(super) fn rows_of_holders(ui: Ui<'_>, unnamed: &UnnamedHolders) -> RowCount {
-    let named = rows_of(ui, List::Workers);
+/// Leases without a holder have a row. Without a client, another one says why there's none.
+pub(super) fn rows_of_holders(ui: Ui<'_>) -> RowCount {
+    let listed = rows_of(ui, List::Workers);
+    if !ui.app.has_unnamed_leases() {
+        return listed;
+    }
     RowCount {
-        all: named.all + unnamed.line_count().min(1_000) as u16,
-        sick: named.sick + u16::from(unnamed.mark.is_some()),
+        all: 1 + listed.all.max(1),
+        sick: listed.sick + u16::from(unnamed_leases::mark(ui).is_some()),
     }
 }
 
-pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture, unnamed: &UnnamedHolders) {
-    use WorkerColumn::{Expiry, Held, Longest, Name, State};
+pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
+    use WorkerColumn::{Expiry, Held, LastClaim, Longest, Name, State};
+    let rows = ui.app.workers();
+    let has_claims = rows.iter().any(|line| line.client.is_some() && line.last_claim.is_some());
     let mut notes = filter_title(ui, List::Workers);
     notes.extend(ui.app.sample().into_iter().flat_map(|sample| title_note(ui, sample.shown_holders())));
     let section = Section {
         list: List::Workers,
         title: "Lease holders",
         notes,
-        columns: &[Name, Held, Longest, State, Expiry],
-        rows: ui.app.workers(),
+        columns: match (ui.app.has_unnamed_leases(), has_claims) {
+            (true, true) => &[Name, Held, LastClaim, State, Longest],
+            (true, false) => &[Name, Held, Longest, State],
+            (false, true) => &[Name, Held, Longest, State, LastClaim, Expiry],
+            (false, false) => &[Name, Held, Longest, State, Expiry],
+        },
+        long_name: if has_claims { LONG_CLIENT_NAME } else { LONG_NAME },
+        rows,
         name: |line: &WorkerLine| &line.name,
         mark: |ui, line| ui.app.worker_mark(&line.name),
         cells: workers::row,
         graph: row_graphs::of_holder,
         about_others: about_other_workers,
     };
-    if unnamed.line_count() == 0 {
+    let Some(sample) = ui.app.sample().filter(|_| ui.app.has_unnamed_leases()) else {
         return section.draw(ui, buf, picture);
-    }
-    if picture.texts.height < 2 || picture.texts.width <= MARK {
+    };
+    let Picture { texts, graphs, axis } = picture;
+    if texts.height < 2 || texts.width <= MARK {
         return;
     }
-    // The holders that have a name come first, such as a session that keeps its locks.
-    let named = rows_of(ui, List::Workers).all.min(picture.texts.height - 1);
-    let section = Section { columns: &[Name, Held, Longest, State], ..section };
-    let widths = section.widths(ui.app.table(List::Workers), usize::from(picture.texts.width - MARK));
-    if named > 0 {
-        section.draw(ui, buf, Picture { texts: Rect { height: named + 1, ..picture.texts }, ..picture });
-    } else {
-        section.draw_heading(ui, buf, picture, &widths);
+    let widths = section.widths(ui.app.table(List::Workers), usize::from(texts.width - MARK));
+    section.draw_heading(ui, buf, picture, &widths);
+    // The sick rows come first, such as a session that keeps its locks, or a client that hangs.
+    let mark = unnamed_leases::mark(ui);
+    let is_last = texts.height > 2
+        && rows_of(ui, List::Workers).sick > 0
+        && (mark.is_none() || ui.app.holds_by_lock());
+    let rest = Rect { y: texts.y + if is_last { 1 } else { 2 }, height: texts.height - 2, ..texts };
+    let y = if is_last { rest.y + rest.height.min(section.rows.len() as u16) } else { texts.y + 1 };
+    let line = Rect { y, height: 1, ..texts };
+    draw_mark(ui, buf, line, mark);
+    draw_cells(buf, line, &unnamed_leases::cells(ui, sample, mark, Widths::new(&widths)), &widths);
+    let bars = row_graphs::of_holder(ui, axis, Subject::AllBut(&[]));
+    row_graphs::draw(ui, buf, Rect { y, height: 1, ..graphs }, axis, &bars);
+    if rest.is_empty() {
+        return;
     }
-    let lines = unnamed.lines(ui, usize::from(picture.texts.height - 1 - named));
-    for (y, line) in (picture.texts.y + 1 + named..).zip(lines) {
-        let texts = Rect { y, height: 1, ..picture.texts };
-        let mark = unnamed.mark.filter(|_| matches!(line, Line::Leases));
-        draw_mark(ui, buf, texts, mark);
-        draw_cells(buf, texts, &line.cells(ui, mark, Widths::new(&widths)), &widths);
-        let graph = Rect { y, height: 1, ..picture.graphs };
-        let whole = Rect { x: texts.x + MARK, width: graph.right() - texts.x - MARK, ..texts };
-        line.draw_graph(ui, buf, whole, graph, picture.axis);
+    if rows_of(ui, List::Workers).all == 0 {
+        let (x, why) = (texts.x + MARK, unnamed_leases::why_no_client(sample));
+        paint::draw_text(buf, x, rest.y, graphs.right() - x, &why, ui.style(Role::Dim));
+    } else {
+        section.draw_rows(ui, buf, Picture { texts: rest, ..picture }, &widths);
     }
 }
 
 fn about_other_workers(others: &[&WorkerLine]) -> String {
-    let missing = others.iter().filter(|line| line.status.is_missing()).count();
+    let missing = others.iter().filter(|line| line.is_missing()).count();
     if missing > 0 {
         format!(", {} gone or silent", count(missing as u64))
     } else if others.iter().all(|line| line.status.state() == WorkerState::Active) {
@@ -130,6 +150,7 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
         } else {
             &[Name, Ready, Failed, Running, Oldest, FailRate, DoneRate]
         },
+        long_name: LONG_NAME,
         rows: ui.app.types(),
         name: |line: &TypeLine| &line.job_type,
         mark: |ui, line| ui.app.type_mark(&line.job_type),
@@ -145,17 +166,28 @@ where
     C::Row: Row,
 {
     fn draw(&self, ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
-        let Picture { texts, graphs, axis } = picture;
+        let texts = picture.texts;
         if texts.height < 2 || texts.width <= MARK {
             return;
         }
+        let widths = self.widths(ui.app.table(self.list), usize::from(texts.width - MARK));
+        self.draw_heading(ui, buf, picture, &widths);
+        let below = Rect { y: texts.y + 1, height: texts.height - 1, ..texts };
+        self.draw_rows(ui, buf, Picture { texts: below, ..picture }, &widths);
+    }
+
+    fn draw_rows(
+        &self,
+        ui: Ui<'_>,
+        buf: &mut Buffer,
+        Picture { texts, graphs, axis }: Picture,
+        widths: &[usize],
+    ) {
         let table = ui.app.table(self.list);
-        let widths = self.widths(table, usize::from(texts.width - MARK));
         let undrawn = (0..widths.len()).filter(|at| widths[*at] == 0);
         ui.zones.borrow_mut().undrawn.push((self.list, undrawn.collect()));
-        self.draw_heading(ui, buf, picture, &widths);
         let line_at = |y: u16| Rect { y, height: 1, ..texts };
-        let mut y = texts.y + 1;
+        let mut y = texts.y;
         if self.rows.is_empty() {
             let text = format!("no row matches /{}", table.filter);
             paint::draw_text(buf, texts.x + MARK, y, texts.width - MARK, &text, ui.style(Role::Dim));
@@ -163,12 +195,12 @@ where
         }
         let cursor =
             table.selection.key().filter(|_| ui.app.list() == self.list).map(|_| table.selection.row());
-        let shown = self.choose(table, cursor, usize::from(texts.height - 1));
+        let shown = self.choose(table, cursor, usize::from(texts.height));
         for row in &shown {
             let line = self.rows[*row];
             let mark = (self.mark)(ui, line);
             draw_mark(ui, buf, line_at(y), mark);
-            draw_cells(buf, line_at(y), &(self.cells)(ui, line, Widths::new(&widths)), &widths);
+            draw_cells(buf, line_at(y), &(self.cells)(ui, line, Widths::new(widths)), widths);
             if cursor == Some(*row) {
                 paint::draw_text(buf, texts.x - 1, y, 1, "▶", ui.style(Role::Accent));
                 paint::select(ui, buf, line_at(y));
@@ -206,7 +238,7 @@ where
     fn widths(&self, table: &Table, room: usize) -> Vec<usize> {
         let all = <C::Row as Row>::COLUMNS;
         let name = self.columns[0].index();
-        let for_name = table.widest.get(name).copied().unwrap_or(0).clamp(SHORTEST_NAME, LONG_NAME);
+        let for_name = table.widest.get(name).copied().unwrap_or(0).clamp(SHORTEST_NAME, self.long_name);
         let mut widths = vec![0; all.len()];
         let mut reserved = for_name;
         for (rank, column) in self.columns.iter().enumerate().skip(1) {
@@ -286,7 +318,8 @@ where
         let text = format!("{} others{}", count(others.len() as u64), (self.about_others)(&others));
         paint::draw_text(buf, texts.x + MARK, texts.y, texts.width - MARK, &text, ui.style(Role::Dim));
         // The sum would include the rows that a filter hides.
-        if ui.app.table(self.list).filter.is_empty() {
+        let is_summed_up = self.list == List::Workers && ui.app.has_unnamed_leases();
+        if ui.app.table(self.list).filter.is_empty() && !is_summed_up {
             let names = Vec::from_iter(shown.iter().map(|row| (self.name)(self.rows[*row])));
             row_graphs::draw(ui, buf, graphs, axis, &(self.graph)(ui, axis, Subject::AllBut(&names)));
         }

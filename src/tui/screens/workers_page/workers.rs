@@ -5,7 +5,8 @@ use ratatui::buffer::Buffer;
 use super::leases::NO_LOCK;
 use super::{Place, Section, age_note};
 use crate::model::{
-    BudgetState, Death, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence, WorkerState,
+    BudgetState, ClientState, Death, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence,
+    WorkerState,
 };
 use crate::text::{count, millis, percent, width};
 use crate::tui::paint::Piece;
@@ -69,6 +70,9 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
         let state = &mut columns[WorkerColumn::State.index()];
         state.cells = state.cells.max(width(&behind_lock(ui, usize::from(room / 3))));
     }
+    if ui.app.lacks_heartbeats() && ui.app.workers().iter().any(|line| line.client.is_some()) {
+        columns[WorkerColumn::LastClaim.index()].rank = 1;
+    }
     favour(&mut columns, WorkerColumn::Name, room / 5 * 3, ui.app.table(List::Workers), room);
     columns
 }
@@ -78,10 +82,11 @@ fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let Some(s) = ui.app.sample() else { return pieces };
     if ui.app.lacks_heartbeats() {
         if !ui.app.is_stale(ui.now) {
+            pieces.extend(count_of_claimers(ui, list));
             pieces.extend(counts_without_heartbeats(ui, list));
         }
         pieces.extend(title_note(ui, s.shown_holders()));
-        if ui.app.names_no_workers() {
+        if ui.app.names_no_workers() && list.iter().all(|line| !line.is_only_client) {
             pieces.push(ui.piece(" · the table names no workers", Role::Dim));
         }
         return pieces;
@@ -92,7 +97,10 @@ fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     }
     let has_own_table = !s.library_workers.is_unread();
 
-    let silent = list.iter().filter(|w| !w.has_heartbeats() && Holder::is_name(&w.name)).count();
+    let silent = list
+        .iter()
+        .filter(|w| !w.has_heartbeats() && !w.is_only_client && Holder::is_name(&w.name))
+        .count();
     if silent > 0 {
         pieces.push(ui.piece(format!(" · {silent} without heartbeats"), Role::Dim));
     }
@@ -107,10 +115,23 @@ fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     pieces
 }
 
+/// ` · 1 of 2 claims`. A client counts if it was ever seen to claim.
+fn count_of_claimers(ui: Ui<'_>, list: &[&WorkerLine]) -> Option<Piece> {
+    let clients = list.iter().filter_map(|line| line.client.as_ref());
+    let known = Vec::from_iter(clients.filter(|client| client.seen.last_claim.is_some()));
+    let claiming = known.iter().filter(|client| client.state == ClientState::Claims).count();
+    let verb = if claiming == 1 { "claims" } else { "claim" };
+    let role = if known.iter().any(|client| client.is_hung()) { Role::Warn } else { Role::Dim };
+    (!known.is_empty()).then(|| ui.piece(format!(" · {claiming} of {} {verb}", known.len()), role))
+}
+
 /// ` · 2 active · 1 silent`.
 fn counts_without_heartbeats(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let mut pieces = Vec::new();
-    let named = Vec::from_iter(list.iter().filter(|line| Holder::is_name(&line.name)));
+    let named = Vec::from_iter(
+        list.iter()
+            .filter(|line| Holder::is_name(&line.name) && line.client.is_none() && !line.is_only_client),
+    );
     if named.iter().any(|line| line.status.state() == WorkerState::Unknown) {
         pieces.push(ui.piece(format!(" · {}", count(named.len() as u64)), Role::Dim));
     }
@@ -163,6 +184,7 @@ fn counts_by_state(ui: Ui<'_>, sample: &Sample, roster: &Roster) -> Vec<Piece> {
 
 fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     match &line.holder {
+        None if line.is_only_client => grid::right_cell(ui, "—", cells, Role::Dim),
         None if ui.app.sample().is_some_and(|sample| sample.shown_holders().value().is_none()) => {
             grid::right_cell(ui, "—", cells, Role::Unknown)
         }
@@ -174,9 +196,29 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     }
 }
 
+/// The Overview has no column for the origin, so there it follows the name if it fits.
+fn name_text(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> String {
+    let name = line.short_title();
+    let Some(origin) = line.origin().filter(|_| ui.app.shows(Screen::Overview)) else {
+        return name.to_owned();
+    };
+    let whole =
+        if line.client.is_some() { format!("{name} on {origin}") } else { format!("{name} ({origin})") };
+    let short = format!("{name} {origin}");
+    let has_namesake =
+        || ui.app.workers().iter().any(|other| other.name != line.name && other.short_title() == name);
+    if width(&whole) <= cells {
+        whole
+    } else if width(&short) <= cells && !origin.contains(' ') || has_namesake() {
+        short
+    } else {
+        name.to_owned()
+    }
+}
+
 pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
-        _ if line.status.is_missing() && !line.holds_leases() => Role::Dim,
+        _ if line.is_missing() && !line.holds_leases() => Role::Dim,
         Some(_) => row_role(ui, |s| &s.library_workers),
         None if line.row.is_none() => row_role(ui, Sample::shown_holders),
         None => row_role(ui, |s| &s.workers),
@@ -201,7 +243,7 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
         match (column, report) {
             (WorkerColumn::Name, _) => grid::text_cell(
                 ui,
-                &line.title,
+                &name_text(ui, line, cells),
                 cells,
                 grid::marked_role(ui, ui.app.worker_mark(&line.name), role),
             ),
@@ -214,6 +256,7 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
                 .holder
                 .as_ref()
                 .map_or_else(Vec::new, |h| expiry(ui, h.next_expiry, ui.app.holder_mark(&line.name))),
+            (WorkerColumn::Origin, _) => grid::text_cell(ui, line.origin().unwrap_or(""), cells, role),
             (WorkerColumn::Host, _) => grid::text_cell(ui, line.host().unwrap_or("—"), cells, Role::Dim),
             (WorkerColumn::Throttled, None) => grid::text_cell(ui, "—", cells, Role::Dim),
             (_, None) => figure("—", Role::Dim),

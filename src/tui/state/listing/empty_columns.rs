@@ -4,7 +4,7 @@ use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
 use crate::model::{JobRow, JobState, Sample};
-use crate::tui::state::{App, Screen};
+use crate::tui::state::App;
 
 const TIMES: [TypeColumn; 4] =
     [TypeColumn::WaitP50, TypeColumn::WaitP95, TypeColumn::RunP50, TypeColumn::RunP95];
@@ -97,15 +97,13 @@ pub(super) fn of_leases(app: &App) -> Heads {
 
 pub(super) fn of_workers(app: &App) -> Heads {
     let Some(sample) = app.sample() else { return Heads::new() };
+    let has_clients = app.workers.iter().any(|line| line.client.is_some() || line.is_only_client);
     heads(&[
         (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
         // There, the state has the last claim.
-        (lacks_heartbeats(sample) && !app.names_no_workers(), &[WorkerColumn::LastClaim]),
-        // The Overview has the clients in that column.
-        (
-            lacks_heartbeats(sample) && app.names_no_workers() && !app.shows(Screen::Overview),
-            &[WorkerColumn::State],
-        ),
+        (lacks_heartbeats(sample) && !app.names_no_workers() && !has_clients, &[WorkerColumn::LastClaim]),
+        (lacks_heartbeats(sample) && app.names_no_workers() && !has_clients, &[WorkerColumn::State]),
+        (app.workers.iter().all(|line| line.origin().is_none()), &[WorkerColumn::Origin]),
         (app.workers.iter().all(|line| line.host().is_none()), &[WorkerColumn::Host]),
         (lacks_reports(sample), &REPORTED),
     ])

@@ -93,7 +93,15 @@ impl App {
     }
 
     pub(crate) fn worker_mark(&self, name: &str) -> Option<Level> {
-        self.holder_mark(name).max(self.marks.blamed.workers.get(name).copied())
+        let mut hung = self
+            .queue()
+            .into_iter()
+            .flat_map(|queue| &queue.roster().clients)
+            .filter(|client| client.is_hung());
+        let is_hung = hung.any(|client| client.name() == name || client.holder.as_deref() == Some(name));
+        self.holder_mark(name)
+            .max(self.marks.blamed.workers.get(name).copied())
+            .max(is_hung.then_some(Level::Ok))
     }
 
     pub(crate) fn type_mark(&self, name: &str) -> Option<Level> {

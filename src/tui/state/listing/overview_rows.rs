@@ -16,14 +16,20 @@ const LASTING_LOCK_S: f64 = 10.0;
 /// Up to this many rows of a list get a line before anything else grows.
 pub(crate) const FEW_ROWS: usize = 4;
 
-/// The sick workers come first, and the others go by name. A table that names no worker has other rows in their place.
+/// The sick workers come first, and the others go by name. Clients follow the holders, unless the workers have rows of their own.
 pub(super) fn arrange_holders(app: &App, table: &mut Table) {
     let mut rows = Vec::new();
-    for (at, line) in app.workers.iter().enumerate().filter(|_| !app.names_no_workers()) {
+    for (at, line) in app.workers.iter().enumerate() {
         let was_watched =
             app.queue().is_some_and(|queue| queue.row_history.holders.of(&line.name).is_some());
         let has_story = Holder::is_name(&line.name) && (was_watched || !line.status.is_missing());
-        let is_listed = if app.holds_by_lock() {
+        let is_listed = if line.is_only_client {
+            app.has_unnamed_leases()
+                || app.lacks_heartbeats() && app.has_leases()
+                || app.worker_mark(&line.name).is_some()
+        } else if app.names_no_workers() {
+            false
+        } else if app.holds_by_lock() {
             has_lasting_lock(app, line)
         } else {
             line.holds_leases() || has_story && line.other_role().is_none()
@@ -32,7 +38,9 @@ pub(super) fn arrange_holders(app: &App, table: &mut Table) {
             rows.push((at, line));
         }
     }
-    rows.sort_by_cached_key(|(_, line)| (Reverse(app.worker_mark(&line.name)), &line.name));
+    rows.sort_by_cached_key(|(_, line)| {
+        (Reverse(app.worker_mark(&line.name)), line.is_only_client, &line.name)
+    });
     table.arrange_indexed(rows);
     rank(table, &app.workers, |line| Candidate {
         name: &line.name,
@@ -53,7 +61,7 @@ fn weight_of_holder(app: &App, line: &WorkerLine) -> u64 {
     let was_busy = app.queue().is_some_and(|queue| queue.row_history.holders.was_busy(&line.name, IDLE_S));
     if line.holds_leases() || was_busy && !line.status.is_missing() {
         100
-    } else if line.status.is_missing() {
+    } else if line.is_missing() {
         0
     } else {
         10

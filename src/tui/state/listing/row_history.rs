@@ -8,12 +8,14 @@ use super::lease_spans::LeaseSpans;
 use super::tracks::{Load, RowLoad, Tracks};
 use super::type_rates::{TypeRates, fresh_attempts};
 use crate::diagnosis::Assessment;
-use crate::model::{Attempts, Holder, Now, ReportedPast, Roster, Sample};
+use crate::model::{Attempts, ClientState, Holder, Now, ReportedPast, Roster, Sample};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RowHistory {
     /// The jobs that each worker held.
     pub holders: Tracks,
+    /// Whether each client claimed.
+    pub clients: Tracks,
     pub leases: LeaseSpans,
     /// The claim success before the first sample, if workers have reported it.
     pub earlier_claims: Tracks,
@@ -54,6 +56,7 @@ impl RowHistory {
         if let Some(holders) = look.sample.shown_holders().current() {
             self.holders.push(&holder_loads(look, holders), at.as_secs_f64(), lasts_s);
         }
+        self.clients.push(&client_loads(look.roster), at.as_secs_f64(), lasts_s);
         self.leases.note(look.sample, look.assessment, at.as_secs_f64(), lasts_s);
         self.failing.note(look.sample, look.assessment, at.as_secs_f64(), lasts_s);
         let attempts = fresh_attempts(look.sample);
@@ -103,6 +106,17 @@ impl RowHistory {
 
 fn row(name: &str, usual: f32) -> RowLoad<'_> {
     RowLoad { name, load: Load { usual, bad: 0.0 }, is_sick: false }
+}
+
+/// A client has a row while it has a session. One that holds no known lease has this graph in their place.
+fn client_loads(roster: &Roster) -> Vec<RowLoad<'_>> {
+    let mut rows = Vec::from_iter(
+        roster.drains.iter().filter(|name| roster.find(name).is_none()).map(|name| row(name, 1.0)),
+    );
+    for client in roster.clients.iter().filter(|client| client.absent_since().is_none()) {
+        rows.push(row(client.name(), f32::from(client.state == ClientState::Claims)));
+    }
+    rows
 }
 
 /// A worker without jobs has a row until it's silent or gone.

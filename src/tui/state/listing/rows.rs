@@ -152,6 +152,7 @@ impl Row for Lease {
 
 columns!(WorkerColumn of WorkerLine {
     Name => growing("worker", 11, 24, 0).fitting(|w: &WorkerLine| &w.title).by(|w| text(&w.name)),
+    Origin => growing("connects from", 13, 24, 1).fitting(|w: &WorkerLine| w.origin().unwrap_or("")),
     State => growing("state", 12, 12, 0).by(|w| time(w.status.since?)),
     Held => Column { most: 6, ..fixed("holds", 5, true, 0) }
         .by(|w| number(w.holder.as_ref().map_or(0.0, |h| h.held as f64))),

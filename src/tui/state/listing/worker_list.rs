@@ -8,11 +8,13 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::unrecorded::lacks_heartbeats;
 use crate::diagnosis::{Level, Problem, Story};
 use crate::model::{
-    Holder, Lease, LibraryWorker, RosterEntry, Sample, WorkerEvidence, WorkerRow, WorkerStatus,
+    ClientState, Holder, Lease, LibraryWorker, Roster, RosterClient, RosterEntry, Sample, WorkerEvidence,
+    WorkerRow, WorkerStatus,
 };
+use crate::text::counted;
 use crate::tui::state::App;
 
-/// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases.
+/// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases or its sessions.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct WorkerLine {
     pub name: String,
@@ -34,7 +36,14 @@ pub struct WorkerLine {
     /// Whether its row is within its limit for heartbeats, and whether it's beyond it. Neither, if no row was read.
     pub(crate) counts_as_alive: bool,
     pub(crate) is_dead: bool,
+    /// Its sessions, if they're known.
+    pub(crate) client: Option<RosterClient>,
+    /// Whether nothing says which leases are its own.
+    pub(crate) is_only_client: bool,
 }
+
+const NOT_RECORDED: &str = "not recorded";
+const DRAIN: &str = "pgwake's drain";
 
 /// A worker without leases is listed for this many seconds after its last report, or after its library's limit has passed.
 const LISTED_FOR_S: f64 = 300.0;
@@ -63,6 +72,51 @@ fn has_left_for_good(worker: &RosterEntry, solved: &[&Problem]) -> bool {
     })
 }
 
+fn is_client_listed(client: &RosterClient, incident_since: DateTime<Utc>, solved: &[&Problem]) -> bool {
+    let Some(at) = client.absent_since() else { return true };
+    let has_left = matches!(client.state, ClientState::Left(_));
+    (incident_since - at).as_seconds_f64() <= LISTED_FOR_S
+        && !solved.iter().any(|row| has_left && Some(at) <= row.until)
+}
+
+/// The lines of the clients and drains that have none as a holder.
+fn add_clients(
+    lines: &mut Vec<WorkerLine>,
+    app: &App,
+    roster: &Roster,
+    is_listed: impl Fn(&RosterClient) -> bool,
+) {
+    for client in roster.clients.iter().filter(|client| is_listed(client)) {
+        let place =
+            lines.iter().position(|line| client.holder.as_ref() == Some(&line.name)).unwrap_or(lines.len());
+        if place == lines.len() {
+            let name = client.name().to_owned();
+            lines.push(WorkerLine {
+                title: name.clone(),
+                name,
+                is_only_client: true,
+                ..WorkerLine::default()
+            });
+        }
+        let line = &mut lines[place];
+        if client.seen.last_claim >= line.last_claim || client.is_hung() {
+            (line.last_claim, line.is_last_claim_known) =
+                (client.seen.last_claim, client.is_last_claim_known());
+        }
+        line.client = Some(client.clone());
+    }
+    for name in roster.drains.iter().filter(|name| roster.find(name).is_none()) {
+        let here = app.world().worker.name() == Some(name);
+        lines.push(WorkerLine {
+            name: name.clone(),
+            title: DRAIN.to_owned(),
+            here,
+            is_only_client: true,
+            ..WorkerLine::default()
+        });
+    }
+}
+
 /// A worker's name. A profile's description of a holder is put so that nobody takes it for one.
 fn holder_title(holder: &str) -> String {
     if Holder::is_name(holder) {
@@ -72,13 +126,13 @@ fn holder_title(holder: &str) -> String {
         return format!("({queue} workers)");
     }
     if holder.is_empty() || holder.starts_with("a ") {
-        return "(not named)".to_owned();
+        return NOT_RECORDED.to_owned();
     }
     format!("({holder})")
 }
 
 /// Sorts dead workers with leases first, latest expiry on top. Next come the other sick workers, the embedded
-/// worker, the rest by name, the holders without one, and processes that run no jobs.
+/// worker, the rest by name, the clients, and processes that run no jobs. Leases without a holder follow all of them.
 /// Dead workers without leases come last, with those that signed off.
 pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Vec::new() };
@@ -103,13 +157,20 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
         }
         let oldest = oldest_leases.get(name);
         let since = holder.and_then(|holder| holder.oldest_since);
+        let mut title = app.holder_title(name);
+        if title == NOT_RECORDED {
+            title = format!(
+                "{}, holder {NOT_RECORDED}",
+                counted(holder.map_or(0, |holder| holder.held), "lease")
+            );
+        }
         lines.push(WorkerLine {
             name: name.to_owned(),
             row: worker.report().cloned(),
             of_library: worker.of_library().cloned(),
             holder: holder.cloned(),
             here: app.world().worker.name() == Some(name),
-            title: app.holder_title(name),
+            title,
             holds_since: since.or(oldest.and_then(|lease| lease.known_start())),
             is_start_known: since.is_some() || oldest.is_some_and(|lease| lease.is_start_known()),
             last_claim: worker.last_claim,
@@ -117,18 +178,23 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
             status: worker.status,
             counts_as_alive: worker.counts_as_alive(),
             is_dead: worker.is_dead(),
+            ..WorkerLine::default()
         });
     }
+    let since = incident_since.unwrap_or(sample.taken_at);
+    add_clients(&mut lines, app, queue.roster(), |client| is_client_listed(client, since, &solved));
+    let has_clients = lines.iter().any(|line| line.is_only_client);
     lines.sort_by_cached_key(|w| {
         let stuck_until = if w.is_dead { w.holder.as_ref().map(|h| h.next_expiry) } else { None };
         let is_unnamed = !Holder::is_name(&w.name);
         (
+            is_unnamed && has_clients,
             Reverse(stuck_until),
             Reverse(app.worker_mark(&w.name)),
             w.is_dead || w.status.evidence == WorkerEvidence::SignedOff,
             !w.here,
             w.other_role().is_some(),
-            is_unnamed,
+            (is_unnamed, w.is_only_client),
             w.name.clone(),
         )
     });
@@ -168,6 +234,27 @@ impl WorkerLine {
         self.of_library.as_ref()?.role.as_deref()
     }
 
+    /// The address that it connects from, or a drain's operator.
+    pub(crate) fn origin(&self) -> Option<&str> {
+        let address = self.client.as_ref().map(|client| client.seen.address.as_str());
+        address.filter(|address| !address.is_empty()).or(Holder::operator_of_drain(&self.name))
+    }
+
+    /// Its title, for a list that has its origin in a column.
+    pub(crate) fn short_title(&self) -> &str {
+        match &self.client {
+            Some(client) if self.is_only_client && !client.seen.address.is_empty() => client.short_name(),
+            _ => &self.title,
+        }
+    }
+
+    pub(crate) fn is_missing(&self) -> bool {
+        match &self.client {
+            Some(client) if self.is_only_client => matches!(client.state, ClientState::Left(_)),
+            _ => self.status.is_missing(),
+        }
+    }
+
     pub(crate) fn host(&self) -> Option<&str> {
         match &self.row {
             Some(row) => Some(&row.host),
@@ -178,8 +265,8 @@ impl WorkerLine {
 
 impl App {
     pub(crate) fn holder_title(&self, holder: &str) -> String {
-        if self.world().drain_names.contains(holder) {
-            "pgwake's drain".to_owned()
+        if self.world().drain_names.contains(holder) || Holder::operator_of_drain(holder).is_some() {
+            DRAIN.to_owned()
         } else {
             holder_title(holder)
         }
@@ -189,6 +276,16 @@ impl App {
     pub(crate) fn names_no_workers(&self) -> bool {
         self.queue()
             .is_some_and(|queue| queue.roster().has_unnamed_holder && !queue.roster().has_named_holder)
+    }
+
+    pub(crate) fn has_leases(&self) -> bool {
+        self.sample().is_some_and(|sample| sample.shown_running().value().is_some())
+    }
+
+    /// Whether the Overview has all leases in one row.
+    pub(crate) fn has_unnamed_leases(&self) -> bool {
+        let lacks_column = self.sample().is_some_and(|sample| sample.ways.unrecorded.holders);
+        self.has_leases() && (lacks_column || self.holds_by_lock() || self.names_no_workers())
     }
 
     /// Whether workers are known only by their leases.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::events::{Kind, Log, Tone, moment};
 use crate::export::happenings::{describe_audited, describe_pause, of_last_hour, paused_jobs};
-use crate::model::{Audited, LastHour, Now, Pause, Sample};
+use crate::model::{Audited, Holder, LastHour, Now, Pause, Sample};
 use crate::tui::state::{App, World};
 
 /// An entry in this person's name is the echo of an action here if it arrives within this time.
@@ -37,7 +37,11 @@ pub(in crate::tui::state) fn log_changes(
         // A drain has entries of its own.
         if !world.drain_names.contains(&event.worker) {
             let when = moment(event.at, sample.taken_at, now);
-            world.log.add_worker(when, &sample.queue, event.change, &event.worker);
+            let name = match Holder::operator_of_drain(&event.worker) {
+                Some(operator) => format!("pgwake's drain ({operator})"),
+                None => event.worker,
+            };
+            world.log.add_worker(when, &sample.queue, event.change, &name);
         }
     }
     let known = before.map_or(&[][..], |sample| &sample.clients.reconnects);

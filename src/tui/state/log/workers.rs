@@ -42,7 +42,10 @@ impl Log {
         let when = moment(event.at, server_now, now);
         let away = Duration::try_from_secs_f64(event.away_seconds.unwrap_or(0.0)).unwrap_or_default();
         self.take_out(queue, &event.worker, |line, change| match change {
-            RosterChange::Started | RosterChange::SignedOff | RosterChange::Died => false,
+            RosterChange::Started
+            | RosterChange::SignedOff
+            | RosterChange::Died
+            | RosterChange::TakenOver => false,
             RosterChange::SessionBegan => line.is_near(when, Duration::from_secs(1)),
             _ => line.is_near(when, away.saturating_add(TOGETHER)),
         });

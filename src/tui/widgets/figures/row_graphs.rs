@@ -42,7 +42,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis,
 /// The jobs that it held, in the alert's colour while one was stuck.
 pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
     let Some(queue) = ui.app.queue() else { return Vec::new() };
-    let loads = watched(&queue.row_history.holders, axis.columns(), subject);
+    let is_client = matches!(subject, Subject::One(name) if ui.app.worker_named(name).is_some_and(|line| line.is_only_client));
+    let tracks = if is_client { &queue.row_history.clients } else { &queue.row_history.holders };
+    let loads = watched(tracks, axis.columns(), subject);
     let held = queue.row_history.leases.read(axis.columns(), |span| subject.has(&span.holder));
     let jobs = Vec::from_iter(loads.iter().zip(&held).map(|(load, then)| running(*load, *then)));
     let least_top = if held.iter().any(|then| then.level.is_some()) { 1.0 } else { FEW_HELD };

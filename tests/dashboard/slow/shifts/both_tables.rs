@@ -201,7 +201,7 @@ async fn relays_hang(desk: &mut Desk) {
     desk.run("create table old_match_outbox (id int)").await;
     archive.batch_execute("select id from old_match_outbox limit 1 for update skip locked").await.unwrap();
     desk.until("the relays", |text| {
-        ["not recorded", "relay-a on ", "relay-b on "].iter().all(|row| text.contains(row))
+        ["not recorded", "relay-a ", "relay-b "].iter().all(|row| text.contains(row))
     })
     .await;
     desk.shop.relays_hang.set(true);
@@ -212,7 +212,7 @@ async fn relays_hang(desk: &mut Desk) {
     desk.until("both leases have expired", |text| text.matches(" expired ").count() >= 2).await;
     desk.screen.press("1");
     let overview = desk.until_shown("│ Reconnects").await;
-    assert!(!overview.contains("support on ") && !overview.contains("archive on "), "{overview}");
+    assert!(!overview.contains("│   support ") && !overview.contains("│   archive "), "{overview}");
     let shown = desk.until_verdict("restart the workers").await;
     assert!(!shown.contains("stay expired") && !shown.contains("release"), "{shown}");
     let late = desk.late_look().await;
