@@ -24,14 +24,13 @@ use super::retries::Retries;
 use super::returns::Returns;
 use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
-use super::session_watch::SessionWatch;
 use super::shrinking::{done_by_ids, most_done};
 use super::usage_growth::UsageGrowth;
 use super::wanted::{Lull, Wanted, may_wait_for_locks, stands_still};
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, Counts, Flow, JobState, Lease, LockedRows, Reading, Roster, Sample, Trouble,
-    Turnover, Vitals, WorkerRow,
+    Activity, Counters, Counts, Flow, JobState, Lease, LockedRows, Reading, Sample, Trouble, Turnover,
+    Vitals, WorkerRow, WorkerRows,
 };
 
 #[derive(Default)]
@@ -57,7 +56,6 @@ pub(crate) struct Estimator {
     runs: RunWatch,
     reclaims: Reclaims,
     row_locks: RowLockWatch,
-    sessions: SessionWatch,
     /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
     rows: Option<u64>,
     has_shrunk: bool,
@@ -98,7 +96,7 @@ impl Estimator {
         }
         self.leave_out_unknown_rows(&mut sample, &read, &mut movement);
         self.add_ends(&mut sample, &mut read, &mut movement);
-        self.add_progress(&mut sample, &mut read, movement, limits);
+        self.add_progress(&mut sample, &mut read, movement, limits, &mut wanted);
         wanted.cancelled_in = Lull::of(&sample);
         if wanted.cancelled_in.is_some() {
             sample.activity.unserved = read.cancelled.found;
@@ -289,6 +287,7 @@ impl Estimator {
         read: &mut Observation,
         moved: Movement,
         limits: &Thresholds,
+        wanted: &mut Wanted,
     ) {
         let Movement { mut counters, done, turnover } = moved;
         let gone = turnover.map(|turnover| turnover.gone as f64);
@@ -301,12 +300,10 @@ impl Estimator {
             self.runs.add_waiting(&first_jobs.jobs, sample.taken_at);
         }
         let pace = self.pace.update(sample, read, counters, &self.ends, limits);
-        if let Some(connected) = &read.connected {
-            self.sessions.add(connected, sample.taken_at);
+        if let Some(clients) = &read.clients {
+            wanted.clients.census =
+                self.clients.count_sessions(sample, clients, &pace, read.server.is_standby);
         }
-        let leases = sample.shown_leases().current().into_iter().flatten();
-        let first_lease = leases.map(|lease| lease.since.unwrap_or_default()).min();
-        self.sessions.complete(sample.activity.sessions.current_mut(), pace.last_progress, first_lease);
         self.runs.update(sample);
         let waiting = read.first_jobs.as_ref().map(|first| first.jobs.as_slice());
         sample.activity.reclaimed = self.reclaims.update(sample, waiting, self.runs.released_at());
@@ -361,7 +358,7 @@ impl Estimator {
             idle_lock_holders: stands_still(sample),
             backends: last.workers.value().is_some_and(|all| !all.is_empty())
                 || last.holders.value().is_some_and(|all| !all.is_empty()),
-            all_leases: may_have_dead_holder && Roster::of(sample).has_dead_holder(sample),
+            all_leases: may_have_dead_holder && WorkerRows::of(sample).have_dead_holder(sample),
             other_states: sample.flow.done.current().is_none_or(|rate| *rate <= 0.0),
             arrival_rate: sample.flow.arrived.current().copied(),
             ..wanted

@@ -10,8 +10,8 @@
 //! | How many claims succeed, if the workers don't report? | `claims` |
 //! | What has ended, and how much of it failed? | `history` |
 //! | What does the table remember of each type, and which jobs recur? | `past` |
-//! | How long do jobs run, and who holds them? | `runs`, `leases`, `session_watch` |
-//! | Which clients have come, gone or reconnected? | `clients` |
+//! | How long do jobs run, and who holds them? | `runs`, `leases` |
+//! | Which sessions may be workers', and which clients have come, gone or reconnected? | `clients` |
 //! | What should the next pass look up? | `wanted` |
 //!
 //! An `Observation` goes in at `Estimator::step`, which has the order of the steps, and a whole sample comes out.
@@ -52,7 +52,6 @@ mod retries;
 mod returns;
 mod row_locks;
 mod runs;
-mod session_watch;
 mod shrinking;
 mod slowdown;
 #[cfg(test)]
@@ -63,7 +62,8 @@ mod wanted;
 
 pub(crate) use claims::Calls;
 pub(crate) use clients::{
-    Backend, Client, ClientsRead, ClientsWanted, LossCounts, MAX_SESSIONS, ServerSessions, Sign,
+    Backend, Client, ClientsRead, ClientsWanted, LossCounts, MAX_SESSIONS, ServerSessions, SessionsRead,
+    Sign,
 };
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};

@@ -13,7 +13,7 @@ use crate::model::{
     Cost, Evidence, JobState, Limited, MissedRead, NotifyLock, Reading, Session, Trouble, Unserved, Ways,
     WorkerRow,
 };
-use crate::queue::{Connected, Ends, FirstJob, FoundJob, PeriodicAnswers, RowChanges, StoredSchedule};
+use crate::queue::{Ends, FirstJob, FoundJob, PeriodicAnswers, RowChanges, StoredSchedule};
 
 #[derive(Default)]
 pub(crate) struct Observation {
@@ -44,8 +44,6 @@ pub(crate) struct Observation {
 
     /// The counts decide which of the rest is read. Most of `periodic` is the same as in the pass before.
     pub periodic: PeriodicAnswers,
-    /// If the sessions were read in this pass.
-    pub connected: Option<Connected>,
     pub first_jobs: Option<FirstJobs>,
     /// The claims that the last reads of `pg_stat_statements` have added. `None` on a standby.
     pub claims: Option<Result<Vec<Calls>, Trouble>>,

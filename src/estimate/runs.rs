@@ -16,7 +16,7 @@ use super::holder_starts::HolderStarts;
 use super::pace::oldest_in_turn_s;
 use super::slowdown::Slowdown;
 use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, JUST_NOW_S, MISSING_IDS, SEEN_RUNS, WAITS_S};
-use crate::model::{Lease, OnFailure, Rescuer, Roster, Sample, SeenRuns};
+use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns, WorkerRows};
 use crate::queue::FirstJob;
 
 /// A type's runs are forgotten once none has ended for this time.
@@ -396,9 +396,9 @@ impl RunWatch {
 
     fn remember(&mut self, sample: &Sample) {
         let Some(leases) = sample.leases.current().filter(|leases| !leases.is_empty()) else { return };
-        let roster = Roster::of(sample);
+        let rows = WorkerRows::of(sample);
         for lease in leases {
-            let is_orphaned = lease.run.has_lost_lock || roster.is_dead(&lease.holder);
+            let is_orphaned = lease.run.has_lost_lock || rows.is_dead(&lease.holder);
             self.running.insert(
                 lease.id.clone(),
                 Run { lease: lease.clone(), is_orphaned, seen_at: sample.taken_at },

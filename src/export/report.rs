@@ -11,7 +11,7 @@ use super::text::{DATE_AND_TIME, since_text, time_text};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, Level, Problem, Stage, Watch, is_server_wide};
-use crate::model::{Audited, Reading, Roster, Sample, Server};
+use crate::model::{Audited, Reading, Sample, Server};
 use crate::text::error::hide_secrets;
 use crate::text::{age, count, counted, rate};
 
@@ -253,8 +253,11 @@ pub(crate) fn of_samples<'a>(
     for sample in samples {
         let entry = |at, text: String| Entry { at, text: format!("{}: {text}", sample.queue) };
         let past = tracker.series(&sample.queue).and_then(Series::past).map(happenings::turning_points);
-        let all =
-            [past.unwrap_or_default(), happenings::of_workers(Roster::of(sample).events, sample.taken_at)];
+        let of_workers = tracker.queue(&sample.queue).map(|queue| queue.roster().events_on_record(sample));
+        let all = [
+            past.unwrap_or_default(),
+            happenings::of_workers(of_workers.unwrap_or_default(), sample.taken_at),
+        ];
         happened.extend(all.into_iter().flatten().map(|it| entry(it.at, it.text)));
         done.extend(sample.pauses.value().into_iter().flatten().map(|p| entry(p.since, describe_pause(p))));
     }

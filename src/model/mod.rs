@@ -44,8 +44,8 @@ pub(crate) use progress::past::{Deaths, EndedJobs, Reach, Recurring, RunResult, 
 pub(crate) use progress::proof::Proof;
 pub(crate) use progress::unserved::Unserved;
 pub(crate) use roster::{
-    ClientState, Death, Roster, RosterChange, RosterClient, RosterEntry, RosterEvent, WorkerEvidence,
-    WorkerState, WorkerStatus,
+    Absence, ClientState, Death, Halt, Presence, Roster, RosterChange, RosterClient, RosterEntry,
+    RosterEvent, Suspicion, Work, WorkerEvidence, WorkerRows, WorkerState, WorkerStatus,
 };
 pub(crate) use samples::missed_read::{MissedRead, Subject};
 pub(crate) use samples::named_queues::{InAndOut, QueuePace, Served};

@@ -5,7 +5,6 @@ use std::borrow::Cow;
 
 use super::Session;
 
-/// `observe/sql/worker_sessions.sql` looks for this.
 const START: &str = "/* pgwake works on: ";
 /// The server shows only the first 1,024 bytes of a statement, and the rest says what the session does.
 const LONGEST: usize = 400;

@@ -166,6 +166,11 @@ impl Queue {
         Self { inner: Arc::new(inner), read_from: ReadFrom::default(), places: Arc::default() }
     }
 
+    /// The profile's pattern for a worker's statement.
+    pub(crate) fn worker_pattern(&self) -> Option<&str> {
+        self.inner.library.sessions.as_ref().map(|sessions| sessions.worker.as_str())
+    }
+
     fn builder(&self) -> sql::LibraryBuilder<'_> {
         let Inner { profile, library, types, description, .. } = &*self.inner;
         sql::LibraryBuilder::new(profile, library, types, description)

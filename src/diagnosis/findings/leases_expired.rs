@@ -5,9 +5,9 @@ use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{NextStep, Summary};
-use crate::diagnosis::state::workers::presence::{Presence, presence};
+use crate::diagnosis::state::workers::presence::presence;
 use crate::diagnosis::words::with_job;
-use crate::model::{Quality, Rescuer, Sample};
+use crate::model::{Presence, Quality, Rescuer, Sample};
 use crate::text::{ago, counted};
 
 finding! {
@@ -52,7 +52,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 fn is_consequence(facts: Facts<'_>) -> bool {
     let are_hung = !facts.hung_leases().is_empty();
-    (are_hung || facts.is_expiry_a_consequence()) && !matches!(presence(facts), Presence::Gone { .. })
+    (are_hung || facts.is_expiry_a_consequence()) && !matches!(presence(facts), Presence::Gone(_))
 }
 
 /// While the workers take no job, a release would move nothing.

@@ -6,9 +6,9 @@ use super::{
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{NextStep, Summary};
-use crate::diagnosis::state::workers::presence::{Presence, has_fresh_crash, presence, unattended};
+use crate::diagnosis::state::workers::presence::{about_absence, about_suspicion, presence, unattended};
 use crate::diagnosis::state::workers::words::START_WORKERS;
-use crate::model::{JobMatch, JobState, RosterEntry, Trouble};
+use crate::model::{Absence, JobMatch, JobState, Presence, RosterEntry, Trouble};
 use crate::text::{count, counted};
 
 finding! {
@@ -49,10 +49,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let mut case = case_of_all_waiting(facts);
     case.never_had_worker = !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker);
-    let has_crashed = abandoned_jobs(facts).is_some() || has_fresh_crash(facts);
+    let has_crashed = abandoned_jobs(facts).is_some() || facts.roster().has_fresh_crash(facts.quiet_s());
     case.is_young &= !has_crashed;
     // Such workers may still be on a timer, so only the harm pages.
-    if facts.is_absence_only_observed() {
+    if facts.roster().is_absence_only_observed() {
         (case.never_had_worker, case.is_beyond_broken_for) = (false, false);
     }
     Judged { case, ..judged }
@@ -67,13 +67,18 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
     {
         return None;
     }
-    let Presence::Gone { last, why } = presence(facts) else { return None };
+    let Presence::Gone(absence) = presence(facts) else { return None };
     let mut case = case_of_all_waiting(facts);
     case.is_young &= overdue.is_pending();
     let judged = Judged { case, ..Judged::bad(overdue.figure.clone()) }
         .about(scheduled_overdue::overdue_jobs(facts));
-    let culprit = last.map(Culprit::Worker);
-    Some(judged.blaming(culprit).because(format!("{why} · overdue: {}", overdue.figure)))
+    let why = about_absence(facts, &absence);
+    Some(judged.blaming(culprit_of(absence)).because(format!("{why} · overdue: {}", overdue.figure)))
+}
+
+fn culprit_of(absence: Absence) -> Option<Culprit> {
+    let Absence::After(last) = absence else { return None };
+    Some(Culprit::Worker(last.name))
 }
 
 fn find_absence(facts: Facts<'_>) -> Judged {
@@ -109,14 +114,15 @@ fn find_absence(facts: Facts<'_>) -> Judged {
         Presence::Alive(workers) => Judged::good(format!("{} alive", count(workers as u64))),
         Presence::Unrecorded => Judged::good("none reports, but jobs are worked on"),
         Presence::Unseen => Judged::good(figure),
-        Presence::ProbablyGone(why) => {
+        Presence::ProbablyGone(suspicion) => {
+            let why = about_suspicion(facts, suspicion);
             let title =
                 if facts.are_hung_or_gone() { "workers hung or gone" } else { "probably no worker" };
             Judged { title: Some(title), ..Judged::bad(figure) }.because(format!("{why} · {what}"))
         }
-        Presence::Gone { last, why } => {
-            let culprit = last.map(Culprit::Worker);
-            Judged::bad(figure).blaming(culprit).because(format!("{why} · {what}"))
+        Presence::Gone(absence) => {
+            let why = about_absence(facts, &absence);
+            Judged::bad(figure).blaming(culprit_of(absence)).because(format!("{why} · {what}"))
         }
         Presence::Unread(why) => Judged::lacking(why),
     }

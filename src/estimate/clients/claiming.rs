@@ -33,6 +33,8 @@ pub(crate) struct Sign<'a> {
     /// Whether a statement that locks rows and contains the name is taken for a claim.
     pub is_guess: bool,
     pub relation: String,
+    /// Without its schema, in lower case.
+    pub table: String,
     pub lease_columns: Vec<String>,
     pub claims: Vec<&'a ClaimPatterns>,
 }
@@ -47,6 +49,7 @@ impl<'a> Sign<'a> {
             is_pattern: pattern.is_some(),
             is_guess: claims.needs_guess,
             relation: profile.relation(),
+            table: profile.table.to_lowercase(),
             lease_columns: profile.lease_columns().map(str::to_lowercase).collect(),
             claims: vec![claims],
         }
@@ -172,7 +175,7 @@ impl Claiming {
     }
 }
 
-fn add_new(known: &mut Vec<String>, signs: &[String]) {
+pub(super) fn add_new(known: &mut Vec<String>, signs: &[String]) {
     for sign in signs {
         if !known.contains(sign) {
             known.push(sign.clone());

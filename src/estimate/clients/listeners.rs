@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::backend::{Backend, Client};
 use super::claiming::{Claiming, Sign};
 use crate::model::{ConnectedClient, Departure, Reconnected};
 use crate::queue::Queue;
@@ -26,60 +27,6 @@ const SAME_CUT: TimeDelta = TimeDelta::seconds(3);
 const STARTS_WITHIN: TimeDelta = TimeDelta::seconds(5);
 /// A client that was never seen to claim, and stays away for longer, may be a script on a timer.
 const RETURNS_WITHIN: TimeDelta = TimeDelta::seconds(15);
-/// A session may start while a pass reads the list.
-const OVERLAP: TimeDelta = TimeDelta::seconds(1);
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Client {
-    pub address: String,
-    pub user: String,
-    pub application: String,
-    /// Whether it's connected to the queues' database.
-    pub is_here: bool,
-}
-
-impl Client {
-    pub(super) fn name(&self) -> String {
-        format!("{} on {}", self.short_name(), self.address)
-    }
-
-    pub(super) fn short_name(&self) -> &str {
-        if self.application.is_empty() { &self.user } else { &self.application }
-    }
-}
-
-/// A row of `pg_stat_activity`.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Backend {
-    pub pid: i32,
-    pub started: DateTime<Utc>,
-    pub client: Client,
-    /// The last statement, if it mentions LISTEN or DISCARD ALL.
-    pub statement: String,
-    pub server_started: DateTime<Utc>,
-    /// The signs of claims that the last statement has.
-    pub signs: Vec<String>,
-    /// Those that no mere change of a row has, such as an operator's UPDATE.
-    pub sure_signs: Vec<String>,
-    /// Those that it may hide, such as a COMMIT.
-    pub possible_signs: Vec<String>,
-    /// Those of which it's a claim, and no other statement of a worker.
-    pub claims: Vec<String>,
-    pub statement_began: Option<DateTime<Utc>>,
-    /// When its last statement ended. That's now, unless it's idle.
-    pub last_used: Option<DateTime<Utc>>,
-    /// For a session of pgwake's drain: the tables that its last statement names, if any.
-    pub drained_tables: Option<Vec<String>>,
-}
-
-impl Backend {
-    /// A pooler does that when the session's client has gone. It ends every LISTEN.
-    fn was_reset(&self) -> bool {
-        without_line_comments(&self.statement)
-            .split(';')
-            .any(|statement| channel_after("discard", statement).is_some_and(|what| what == "all"))
-    }
-}
 
 /// A session that listens or claims.
 #[derive(Clone, Debug, Default)]
@@ -161,25 +108,18 @@ pub(super) struct Listeners {
     live: HashMap<i32, Listener>,
     ended: Vec<Ended>,
     replacements: VecDeque<Replacement>,
-    read_at: Option<DateTime<Utc>>,
 }
 
 impl Listeners {
-    pub(super) fn pids(&self) -> impl Iterator<Item = i32> {
-        self.live.keys().copied()
-    }
-
     pub(super) fn live(&self) -> &HashMap<i32, Listener> {
         &self.live
     }
 
-    /// Sessions that were idle since then, and aren't followed, have nothing new.
-    pub(super) fn known_until(&self) -> Option<DateTime<Utc>> {
-        self.read_at.map(|at| at - OVERLAP)
-    }
-
-    pub(super) fn update(&mut self, backends: &[Backend], now: DateTime<Utc>) {
-        self.read_at = Some(now);
+    pub(super) fn update<'a>(
+        &mut self,
+        backends: impl IntoIterator<Item = &'a Backend>,
+        now: DateTime<Utc>,
+    ) {
         let mut before = std::mem::take(&mut self.live);
         let mut unknown = Vec::new();
         for backend in backends {
@@ -483,7 +423,7 @@ mod tests {
     fn times_away(passes: &[&[Backend]]) -> Vec<f64> {
         let mut listeners = Listeners::default();
         for (number, backends) in (1..).zip(passes) {
-            listeners.update(backends, at(number * 10));
+            listeners.update(*backends, at(number * 10));
         }
         listeners.replacements_after(0).filter_map(|one| one.event.away_seconds).collect()
     }

@@ -2,11 +2,14 @@
 //! For workers that don't report, it says why the vital signs about claims and reconnects are unknown.
 
 mod arrivals;
+mod backend;
+mod census;
 mod claiming;
 mod claims;
 mod departures;
 mod listeners;
 mod losses;
+mod present;
 mod reconnects;
 mod server;
 mod working;
@@ -17,14 +20,16 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 
 use crate::model::{
-    ClaimRates, Clients, ConnectionLimit, Reading, Sample, SessionMark, Trouble, WorkerRow,
+    ClaimRates, Clients, ConnectionLimit, Pace, Reading, Sample, SessionMark, Trouble, WorkerRow,
 };
 use crate::queue::{Fact, Queue, WorkerPast};
 use arrivals::Arrivals;
+pub(crate) use backend::{Backend, Client, SessionsRead};
+use census::{Census, Tie};
 pub(crate) use claiming::Sign;
 use claims::RecentClaims;
 use departures::Departures;
-pub(crate) use listeners::{Backend, Client, MAX_SESSIONS};
+pub(crate) use listeners::MAX_SESSIONS;
 pub(crate) use losses::LossCounts;
 use reconnects::Reconnects;
 pub(crate) use server::ServerSessions;
@@ -55,6 +60,10 @@ pub(crate) struct ClientsWanted {
     pub pasts: bool,
     pub limits: bool,
     pub statements: bool,
+    /// The sessions that may be its workers'.
+    pub sessions: bool,
+    /// Those are needed, however many queues there are, because jobs come, wait or run.
+    pub census: bool,
     /// The sessions of the workers that use the SQL functions, each with its worker's last report.
     pub sql_backends: HashMap<i32, DateTime<Utc>>,
 }
@@ -62,13 +71,22 @@ pub(crate) struct ClientsWanted {
 impl ClientsWanted {
     pub(crate) fn at_first(queue: &Queue) -> Self {
         let is_own = queue.profile().schema == OWN_SCHEMA;
-        Self { pasts: is_own, limits: true, statements: !is_own, sql_backends: HashMap::new() }
+        let statements = !is_own;
+        Self {
+            pasts: is_own,
+            limits: true,
+            statements,
+            sessions: statements,
+            census: statements,
+            ..Self::default()
+        }
     }
 }
 
 /// What's remembered about the clients of one queue.
 #[derive(Debug, Default)]
 pub(super) struct ClientMemory {
+    census: Census,
     claims: RecentClaims,
     reconnects: Reconnects,
     departures: Departures,
@@ -124,9 +142,40 @@ impl ClientMemory {
         sample.clients.is_usage_new = std::mem::replace(&mut self.was_usage_zero, is_zero) && !is_zero;
         ClientsWanted {
             statements: !has_live_report(sample) && !is_standby,
+            sessions: (sample.ways.is_foreign || !has_live_report(sample)) && !is_standby,
             limits: may_lack_connections(sample) && !is_standby,
             ..wanted
         }
+    }
+
+    /// Returns whether the queue needs such a count.
+    pub(super) fn count_sessions(
+        &mut self,
+        sample: &mut Sample,
+        read: &ClientsRead,
+        pace: &Pace,
+        is_standby: bool,
+    ) -> bool {
+        if is_standby {
+            sample.activity.sessions = Reading::unknown(Trouble::only_primary());
+        }
+        if is_standby || !sample.ways.is_foreign || !is_busy(sample) {
+            return false;
+        }
+        let (present, sign) = (&read.sessions.present, Sign::of(&read.queue).text);
+        match &read.sessions.outcome {
+            Some(Err(why)) => sample.activity.sessions = Reading::unknown(why.clone()),
+            Some(Ok(())) if present.signs.contains(&sign) => {
+                let counts = self.census.count(
+                    present,
+                    |session| Tie::of(session, &read.queue, &sign),
+                    pace.last_progress,
+                );
+                sample.activity.sessions = Reading::exact(counts, sample.taken_at);
+            }
+            _ => {}
+        }
+        true
     }
 
     fn collect_reconnects(
@@ -252,6 +301,17 @@ impl ServerSessions {
             vitals.reconnects = Reading::at_least(reported.saturating_add(seen_count), now);
         }
     }
+}
+
+/// Whether jobs come, wait or run.
+fn is_busy(sample: &Sample) -> bool {
+    const WAITS_S: f64 = 1.0;
+    let oldest_s = sample.vitals.oldest_ready.current().copied().flatten();
+    let overdue_s = sample.activity.overdue.current().map(|overdue| overdue.longest_s);
+    oldest_s >= Some(WAITS_S)
+        || overdue_s >= Some(WAITS_S)
+        || sample.counts.running.current() != Some(&0)
+        || sample.flow.arrived.current() > Some(&0.0)
 }
 
 /// The workers' sessions are on the primary.

@@ -4,20 +4,18 @@ use std::collections::{BTreeSet, HashMap};
 
 use chrono::{DateTime, Utc};
 
-use super::listeners::{Backend, Client, Listeners, MAX_CLIENTS};
+use super::backend::{Client, SessionsRead};
+use super::listeners::{Listeners, MAX_CLIENTS};
 use super::losses::{LossCounts, Losses};
+use super::present::Present;
 use super::reconnects::KEEP_FOR;
-use crate::model::{Trouble, worker_of_session};
-
-/// A session of pgwake's drain.
-#[derive(Clone, Debug)]
-pub(super) struct DrainSession {
-    pub name: String,
-    pub tables: Vec<String>,
-}
+use crate::model::Trouble;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServerSessions {
+    pub(super) present: Present,
+    /// How the read of this pass went. `None` if there was none.
+    pub(super) outcome: Option<Result<(), Trouble>>,
     pub(super) listeners: Listeners,
     /// Why the listeners can't be followed, if the last read failed.
     pub(super) listeners_trouble: Option<Trouble>,
@@ -28,23 +26,14 @@ pub(crate) struct ServerSessions {
     pub(super) last_used: HashMap<Client, DateTime<Utc>>,
     /// The addresses at which a session that claimed has passed to another client.
     pub(super) poolers: BTreeSet<String>,
-    pub(super) drains: HashMap<i32, DrainSession>,
+    /// Its passes are too far apart to follow clients.
+    pub is_in_fleet: bool,
     pub is_behind_pooler: bool,
 }
 
 impl ServerSessions {
-    pub(crate) fn followed_pids(&self) -> Vec<i32> {
-        self.listeners.pids().chain(self.sql_backends.keys().chain(self.drains.keys()).copied()).collect()
-    }
-
-    pub(crate) fn followed_applications(&self) -> Vec<&str> {
-        let clients =
-            self.listeners.live().values().map(|session| &session.client).filter(|client| client.is_here);
-        Vec::from_iter(BTreeSet::from_iter(clients.map(|client| client.application.as_str())))
-    }
-
-    pub(crate) fn known_until(&self) -> Option<DateTime<Utc>> {
-        self.listeners.known_until()
+    pub(crate) fn known_until(&self, signs: &[String]) -> Option<DateTime<Utc>> {
+        self.present.known_until(signs)
     }
 
     /// From now on, these sessions of workers are followed, too.
@@ -54,22 +43,27 @@ impl ServerSessions {
         }
     }
 
-    pub(crate) fn add_backends(&mut self, backends: Result<Vec<Backend>, Trouble>, now: DateTime<Utc>) {
-        self.listeners_trouble = backends.as_ref().err().cloned();
-        let Ok(backends) = backends else { return };
-        self.find_poolers(&backends);
-        self.listeners.update(&backends, now);
-        self.note_use(&backends);
-        self.follow_drains(&backends);
-        for backend in backends {
+    pub(crate) fn add_read(&mut self, read: Option<Result<SessionsRead, Trouble>>, now: DateTime<Utc>) {
+        self.outcome = read.map(|read| read.map(|read| self.present.add(read, now)));
+        self.listeners_trouble = match &self.outcome {
+            Some(outcome) if !self.is_in_fleet => outcome.clone().err(),
+            _ => Some(Trouble::NotApplicable("not followed in a fleet".to_owned())),
+        };
+        if self.listeners_trouble.is_some() {
+            return;
+        }
+        self.find_poolers();
+        self.listeners.update(self.present.visible(), now);
+        self.note_use();
+        for backend in self.present.visible() {
             self.sql_backends.entry(backend.pid).and_modify(|seen_at| *seen_at = now);
         }
         self.sql_backends.retain(|_, seen_at| now - *seen_at < KEEP_FOR);
     }
 
     /// A pooler gives a session the application name of each client that borrows it.
-    fn find_poolers(&mut self, backends: &[Backend]) {
-        for backend in backends {
+    fn find_poolers(&mut self) {
+        for backend in self.present.visible() {
             let Some(known) = self.listeners.live().get(&backend.pid) else { continue };
             let (was, is) = (&known.client.application, &backend.client.application);
             let has_passed = known.started == backend.started && was != is && !is.is_empty();
@@ -79,7 +73,7 @@ impl ServerSessions {
         }
     }
 
-    fn note_use(&mut self, backends: &[Backend]) {
+    fn note_use(&mut self) {
         let before = std::mem::take(&mut self.last_used);
         for session in self.listeners.live().values() {
             self.last_used.insert(
@@ -87,24 +81,10 @@ impl ServerSessions {
                 before.get(&session.client).copied().unwrap_or(session.started),
             );
         }
-        for backend in backends {
+        for backend in self.present.visible() {
             if let Some((last, at)) = self.last_used.get_mut(&backend.client).zip(backend.last_used) {
                 *last = at.max(*last);
             }
-        }
-    }
-
-    fn follow_drains(&mut self, backends: &[Backend]) {
-        let mut before = std::mem::take(&mut self.drains);
-        for backend in backends {
-            let Some((named, name)) =
-                backend.drained_tables.as_ref().zip(worker_of_session(&backend.client.application))
-            else {
-                continue;
-            };
-            let known = before.remove(&backend.pid).filter(|_| named.is_empty());
-            let tables = known.map_or_else(|| named.clone(), |known| known.tables);
-            self.drains.insert(backend.pid, DrainSession { name: name.to_owned(), tables });
         }
     }
 
@@ -113,7 +93,8 @@ impl ServerSessions {
     }
 
     /// The server may have restarted, or be another.
-    pub(crate) fn forget_losses(&mut self) {
+    pub(crate) fn forget_server(&mut self) {
+        self.present.read_all_again();
         self.losses = Losses::default();
     }
 }

@@ -11,7 +11,7 @@ use super::claiming::Sign;
 use super::listeners::{MAX_CLIENTS, are_of};
 use super::reconnects::KEEP_FOR;
 use super::server::ServerSessions;
-use crate::model::{Sample, WorkingClient};
+use crate::model::{Holder, Sample, WorkingClient, worker_of_session};
 use crate::postgres::word_for_table;
 use crate::queue::Queue;
 
@@ -81,6 +81,14 @@ impl WorkingClients {
 /// The names of pgwake's drains that have a session for this queue.
 pub(super) fn drains_of(queue: &Queue, server: &ServerSessions) -> Vec<String> {
     let word = word_for_table(&queue.profile().schema, &queue.profile().table);
-    let own = server.drains.values().filter(|drain| drain.tables.contains(&word));
-    Vec::from_iter(BTreeSet::from_iter(own.map(|drain| drain.name.clone())))
+    let mut drains = BTreeSet::new();
+    for session in &server.present.sessions {
+        if session.served_tables.as_ref().is_some_and(|tables| tables.contains(&word))
+            && let Some(name) = worker_of_session(&session.backend.client.application)
+            && Holder::operator_of_drain(name).is_some()
+        {
+            drains.insert(name.to_owned());
+        }
+    }
+    Vec::from_iter(drains)
 }

@@ -72,6 +72,8 @@ fn a_worker_on_a_timer_does_not_desert_its_table() {
     let run =
         |s: i64| (s % 100 <= 20).then(|| WorkingClient { since: at(s / 100 * 100), ..client("a", s) });
     assert_eq!(watch(160, |s| pass(s, Vec::from_iter(run(s)), &[], 120)).deserted_at, None);
+    let first_run = |s: i64| Vec::from_iter(run(s).filter(|_| s >= 100));
+    assert_eq!(watch(160, |s| pass(s, first_run(s), &[], 120)).deserted_at, None, "the first that's seen");
 }
 
 #[test]

@@ -19,6 +19,8 @@ const HUNG_AFTER: TimeDelta = TimeDelta::seconds(60);
 const LONGEST_GAP: TimeDelta = TimeDelta::seconds(30);
 /// A client that's back within this time has only reconnected.
 const RECONNECTS_WITHIN: TimeDelta = TimeDelta::seconds(3);
+/// A client that stays for longer wasn't started by a timer.
+const LONGEST_VISIT: TimeDelta = TimeDelta::minutes(15);
 const UNSEEN_KEPT_FOR: TimeDelta = TimeDelta::minutes(15);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -84,7 +86,7 @@ impl RosterClient {
 
     /// Whether it was a worker that stays. One on a timer is away for longer than it's there.
     fn has_stayed_until(&self, left_at: DateTime<Utc>) -> bool {
-        self.seen.keeps_session && left_at - self.came_at > self.vacancy
+        self.seen.keeps_session && left_at - self.came_at > self.vacancy.min(LONGEST_VISIT)
     }
 
     fn add(&mut self, seen: &WorkingClient, vacancy: TimeDelta, now: DateTime<Utc>) {
@@ -153,7 +155,9 @@ pub(super) fn list(
     // A step back in time doesn't know what came later.
     let mut all = Vec::from_iter(before.iter().filter(|old| old.first_listed <= now).cloned());
     let absences: Option<Vec<_>> = all.iter().map(RosterClient::absent_since).collect();
-    let vacancy = absences.into_iter().flatten().max().map_or(TimeDelta::zero(), |at| now - at);
+    let vacant_since = absences.and_then(|all| all.into_iter().max().or(sample.clients.working_since));
+    let vacancy_before =
+        |seen: &WorkingClient| vacant_since.map_or(TimeDelta::zero(), |at| seen.since - at);
     let interval = TimeDelta::milliseconds(sample.cost.effective_ms.min(3_600_000) as i64);
     let is_watched = now >= before_at && now - before_at <= LONGEST_GAP.max(interval * 3);
     for client in &mut all {
@@ -164,6 +168,7 @@ pub(super) fn list(
     }
     all.retain(|client| client.absent_since().is_none() || client.is_remembered(sample));
     for seen in &sample.clients.working {
+        let vacancy = vacancy_before(seen);
         let place = all.iter().position(|client| client.name() == seen.worker).unwrap_or(all.len());
         if place == all.len() {
             all.push(RosterClient {

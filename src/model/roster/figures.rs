@@ -1,11 +1,17 @@
 //! The published figures of live workers. They go by the limits for heartbeats alone, so a silent worker counts.
 
-use crate::model::{Reading, Sample, WorkerRow, bounds};
+use crate::model::{Reading, Sample, Trouble, WorkerRow, bounds};
 
 impl Sample {
     /// The reports of pgwake's workers that count as alive.
     pub(crate) fn live_reports(&self) -> impl Iterator<Item = &WorkerRow> {
         self.workers.current().into_iter().flatten().filter(|row| row.is_alive(self.taken_at))
+    }
+
+    /// Whether this is somebody else's queue, whose workers don't report to pgwake.
+    pub(crate) fn reports_no_workers(&self) -> bool {
+        matches!(self.workers.trouble(), Some(Trouble::NotApplicable(_)))
+            || self.ways.is_foreign && self.workers.current().is_some_and(Vec::is_empty)
     }
 
     /// Known if the library's heartbeats were read, or without those pgwake's reports.

@@ -6,7 +6,7 @@ use super::list::Roster;
 use super::status::{Death, WorkerEvidence, WorkerStatus};
 use super::worker::RosterEntry;
 use crate::model::constants::MISSED_BEATS;
-use crate::model::{Holder, Lease, Sample, Ways};
+use crate::model::{Holder, Lease, Ways};
 
 /// A claim and the start of its process may be timed this differently.
 const SAME_START: TimeDelta = TimeDelta::milliseconds(200);
@@ -76,11 +76,6 @@ impl Roster {
             _ if lease.run.has_lost_lock => Some(Death::Unlocked),
             by_silence => by_silence,
         }
-    }
-
-    /// Whether a worker that counts as dead may hold leases.
-    pub(crate) fn has_dead_holder(&self, sample: &Sample) -> bool {
-        sample.holders.value().into_iter().flatten().any(|holder| self.death_of(holder).is_some())
     }
 
     /// Why a holder counts as dead, by its sums. They also cover the leases that weren't listed.

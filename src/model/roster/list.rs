@@ -10,7 +10,7 @@ use super::locks::{LockSpan, LockStreak};
 use super::sessions::{EndedSession, FirstSession};
 use super::status::{WorkerEvidence, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
-use crate::model::{Lease, Ways};
+use crate::model::{Lease, Sample, Ways};
 
 /// Seconds that a worker gets after a lock on the table, where its leases follow no heartbeat.
 const TO_CATCH_UP_S: f64 = 30.0;
@@ -60,6 +60,26 @@ pub(crate) struct Roster {
 }
 
 impl Roster {
+    /// One that knows nothing else, and hasn't judged them.
+    pub(super) fn with_workers(
+        workers: Vec<RosterEntry>,
+        last_lock: Option<LockSpan>,
+        sample: &Sample,
+    ) -> Self {
+        let mut roster = Self {
+            workers,
+            last_lock,
+            taken_at: sample.taken_at,
+            ways: sample.ways.clone(),
+            ..Self::default()
+        };
+        for (place, worker) in roster.workers.iter().enumerate() {
+            roster.places.entry(worker.name.clone()).or_default().push(place);
+            roster.has_dead_of_library |= worker.is_dead() && worker.of_library().is_some();
+        }
+        roster
+    }
+
     /// A listener that has ended says nothing against a worker that's still connected.
     pub(super) fn ends_of_workers(&self) -> impl DoubleEndedIterator<Item = &EndedSession> {
         self.ended_sessions.iter().filter(|ended| !ended.departure.is_still_connected)

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use super::clients::ClientState;
+use super::events::RosterEvent;
 use super::leases::last_renewal;
 use super::list::Roster;
 use super::locks::{LockSpan, LockStreak};
@@ -23,10 +24,7 @@ impl Roster {
         let leases = sample.leases.current().map_or(&[][..], Vec::as_slice);
         let last_lock = LockSpan::last(self.last_lock, sample);
         let mut roster = Self {
-            last_lock,
             lock_streak: LockStreak::next(self.lock_streak, self.taken_at, sample),
-            taken_at: sample.taken_at,
-            workers: members::list(&self.workers, sample, last_lock),
             clients: clients::list(&self.clients, self.taken_at, sample),
             drains: sample.clients.drains.clone(),
             sees_drains: sample.clients.working_since.is_some()
@@ -45,13 +43,8 @@ impl Roster {
                 .chain(self.last_arrival)
                 .max(),
             is_whole: members::is_whole(&sample.library_workers),
-            ways: sample.ways.clone(),
-            ..Self::default()
+            ..Self::with_workers(members::list(&self.workers, sample, last_lock), last_lock, sample)
         };
-        for (place, worker) in roster.workers.iter().enumerate() {
-            roster.places.entry(worker.name.clone()).or_default().push(place);
-            roster.has_dead_of_library |= worker.is_dead() && worker.of_library().is_some();
-        }
         let renewals = leases.iter().filter_map(|lease| last_renewal(&sample.ways, lease));
         let last_heartbeat = roster.alive().filter_map(RosterEntry::last_heartbeat).chain(renewals).max();
         roster.all_left_at = sessions::all_left_at(sample, &roster.ended_sessions, last_heartbeat);
@@ -63,6 +56,7 @@ impl Roster {
             let left_at = clients::deserted_at(&roster.clients, sample, roster.last_drained);
             roster.deserted_at = left_at.filter(|at| last_heartbeat <= Some(*at));
         }
+        roster.all_left_at = roster.all_left_at.or(roster.deserted_at);
         roster.link_clients(sample);
         roster.judge(leases);
         roster.follow_takeovers(self, sample);
@@ -74,6 +68,16 @@ impl Roster {
         }
         roster.events.extend(events::of_sessions(sample, &self.ended_sessions, self.last_arrival));
         roster
+    }
+
+    /// The starts and ends that this sample has on record, whether or not an earlier roster knew them.
+    pub(crate) fn events_on_record(&self, sample: &Sample) -> Vec<RosterEvent> {
+        let mut all = Vec::new();
+        for worker in &self.workers {
+            all.extend(events::of_worker(worker, None, false, sample.taken_at));
+        }
+        all.extend(events::of_sessions(sample, &[], None));
+        all
     }
 
     fn judge(&mut self, leases: &[Lease]) {

@@ -62,7 +62,7 @@ pub(super) fn list(before: &[RosterEntry], sample: &Sample, lock: Option<LockSpa
     workers
 }
 
-fn with_rows(sample: &Sample, lock: Option<LockSpan>) -> Vec<RosterEntry> {
+pub(super) fn with_rows(sample: &Sample, lock: Option<LockSpan>) -> Vec<RosterEntry> {
     let now = sample.taken_at;
     let entry = |record: WorkerRecord, is_read: bool| {
         let is_behind_lock = lock.is_some_and(|lock| record.is_held_up_by(lock, now));

@@ -73,4 +73,3 @@ pub use workers::own_workers::server_now;
 pub use workers::own_workers::workers;
 pub use workers::step_reader::{StepReader, watch_workers};
 pub(crate) use workers::worker_history::{ReportedReconnect, WorkerPast, read_pasts};
-pub(crate) use workers::worker_sessions::Connected;

@@ -12,15 +12,11 @@ use super::past::{Allowance, PastProgress, PastReader};
 use super::periodic::PeriodicReads;
 use super::readings::Budget;
 use super::site::Site;
-use super::worker_sessions::SessionsReader;
 use crate::estimate::{Observation, Wanted};
 use crate::model::{Reading, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Asking, Ends, Queue, ReadPace, why_unread};
 use crate::sampler::pacer::{Periodic, Read, SmallRead};
-
-/// Seconds after which a ready job counts as waiting.
-const WAITS_S: f64 = 1.0;
 
 /// One queue in the second round.
 #[derive(Clone, Copy)]
@@ -45,10 +41,8 @@ pub(in crate::sampler) struct ActivityReader {
     /// The counter of inserts in the last pass, and the rows that had left the counts when they were last whole.
     inserts: Option<i64>,
     rows_gone: Option<i64>,
-    has_new_rows: bool,
     periodic: PeriodicReads,
     first_jobs: FirstJobsReader,
-    sessions: SessionsReader,
     ends: EndsReader,
     past: PastReader,
 }
@@ -73,9 +67,8 @@ impl ActivityReader {
     pub(super) fn begin_pass(&mut self, site: Site<'_>, target: Target<'_>, read: &Observation) -> bool {
         let inserts = read.inserts.counter.clone().ok().flatten();
         let before = std::mem::replace(&mut self.inserts, inserts);
-        self.has_new_rows = before.is_some_and(|before| inserts > Some(before));
-        let may_have_arrivals =
-            self.has_new_rows || target.wanted.and_then(|it| it.arrival_rate) != Some(0.0);
+        let has_new_rows = before.is_some_and(|before| inserts > Some(before));
+        let may_have_arrivals = has_new_rows || target.wanted.and_then(|it| it.arrival_rate) != Some(0.0);
         self.still.take_if(|counts| may_have_arrivals || still_counts(read) != Some(*counts));
         let rests = site.audience.is_in_background()
             && self.still.is_some()
@@ -141,7 +134,6 @@ impl ActivityReader {
 
     fn add_answers(&mut self, read: &mut Observation) {
         read.periodic = self.periodic.answers();
-        self.sessions.add_to(read);
         let activity = &mut read.periodic.activity;
         activity.missed.extend(self.periodic.missed());
         match &self.put_off {
@@ -155,7 +147,7 @@ impl ActivityReader {
 
     /// Nothing waits or runs, so no earlier answer holds.
     fn set_aside(&mut self) {
-        (self.periodic, self.sessions, self.put_off) = Default::default();
+        (self.periodic, self.put_off) = Default::default();
         self.ends.restart();
     }
 
@@ -178,42 +170,25 @@ impl ActivityReader {
         read: &Observation,
         periodic: &PeriodicReads,
     ) -> Result<Option<Ends>, Trouble> {
-        let (session, queue, now) = (site.session, target.queue, read.taken_at);
-        let is_standby = read.server.is_standby;
+        let (session, queue) = (site.session, target.queue);
         let plan = match why_not_now(read) {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
         };
         self.put_off = plan.as_ref().err().cloned();
-        self.sessions = SessionsReader::default();
         if let Some(why) = &self.put_off {
             periodic.put_off(why);
-            // Other sessions can be read, however slow the table is.
-            if matches!(why, Trouble::Skipped(_)) && read.ways.is_foreign && !is_standby {
-                self.sessions.read(session, queue, now).await;
-            }
         }
         let plan = plan?;
         let asking = Asking { plan: Some(&plan), ..asking(site, queue, read) };
-        let has_arrivals = self.has_new_rows || target.wanted.and_then(|it| it.arrival_rate) > Some(0.0);
-        let is_busy = asking.oldest_s >= Some(WAITS_S)
-            || Asking::may_have(&asking.counts.running)
-            || has_arrivals && !site.skips_idle_queues();
-        let needs_sessions = read.ways.is_foreign && is_busy && !is_standby;
-        let (ends, (), _, _) = join!(
+        let (ends, (), _) = join!(
             Box::pin(self.ends.read(session, queue, &plan, read, site.limits, target.is_calm)),
             periodic.run(ReadPace::OfTable, asking),
             only_if(
                 !target.is_calm || !periodic.are_scans_fresh(),
                 periodic.run(ReadPace::ScanOfTable, asking)
             ),
-            only_if(needs_sessions, self.sessions.read(session, queue, now)),
         );
-        if is_standby {
-            self.sessions.leave_to_primary();
-        } else if !needs_sessions && periodic.is_any_job_overdue_by(WAITS_S) {
-            self.sessions.read(session, queue, now).await;
-        }
         if ends.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
             self.plan = Periodic::default();
         }

@@ -27,4 +27,3 @@ pub(super) mod spellings;
 pub(super) mod standby;
 mod unserved;
 pub(super) mod vacuum_blockers;
-mod worker_sessions;

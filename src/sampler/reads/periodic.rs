@@ -64,10 +64,6 @@ impl PeriodicReads {
         self.answers.lock().clone()
     }
 
-    pub(super) fn is_any_job_overdue_by(&self, seconds: f64) -> bool {
-        self.answers.lock().activity.overdue.current().is_some_and(|overdue| overdue.longest_s >= seconds)
-    }
-
     pub(super) fn missed(&self) -> impl Iterator<Item = MissedRead> {
         self.runs.iter().filter_map(|run| run.outcome.lock().missed(run.read.subject()?))
     }

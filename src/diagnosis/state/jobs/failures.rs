@@ -249,7 +249,9 @@ pub(in crate::diagnosis) fn may_show_successes(facts: Facts<'_>) -> bool {
 
 /// On an application's table, pgwake's worker reports only its own part.
 pub(in crate::diagnosis) fn are_ends_reported(facts: Facts<'_>) -> bool {
-    !facts.sample.ways.is_foreign && !facts.reports_no_workers() && facts.sample.flow.failed.is_current()
+    !facts.sample.ways.is_foreign
+        && !facts.sample.reports_no_workers()
+        && facts.sample.flow.failed.is_current()
 }
 
 /// Why it means nothing if no failures were found.
@@ -261,7 +263,7 @@ pub(in crate::diagnosis) fn why_failures_are_unseen(facts: Facts<'_>) -> Option<
     if !activity.last_jobs.is_unread() {
         return activity.last_jobs.trouble().cloned();
     }
-    let is_missed = (facts.sample.ways.is_foreign || facts.reports_no_workers())
+    let is_missed = (facts.sample.ways.is_foreign || facts.sample.reports_no_workers())
         && activity.why_attempts_missed().is_some();
     if (facts.sample.flow.failed.is_current() || activity.seen_ends.is_some()) && !is_missed {
         return None;

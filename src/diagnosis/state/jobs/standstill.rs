@@ -38,7 +38,7 @@ impl<'a> Facts<'a> {
     /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
     pub(in crate::diagnosis) fn on_demand_advice(&self) -> Option<String> {
         let is_unseen = self.sample.ways.may_disconnect
-            && self.reports_no_workers()
+            && self.sample.reports_no_workers()
             && !self.sample.library_workers.is_current()
             && !self.has_worker_session();
         if !is_unseen

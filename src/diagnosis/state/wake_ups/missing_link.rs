@@ -66,7 +66,7 @@ impl<'a> Facts<'a> {
         if let Some(why) = why_probably_deaf(*self) {
             return WakeUps::Unheard { why };
         }
-        if !self.reports_no_workers() {
+        if !self.sample.reports_no_workers() {
             WakeUps::Counted(&self.sample.vitals.fallback_share)
         } else if self.sample.ways.always_wakes || chain_of(*self).claimed_within_s.is_some() {
             WakeUps::Unremarkable
@@ -137,7 +137,7 @@ pub(in crate::diagnosis) fn link_missing_now(facts: Facts<'_>) -> Option<Missing
     let missing = if is_silent || was_silent { Break::Unsent } else { Break::Unanswered };
     let share = facts.sample.vitals.fallback_share.current().copied().flatten();
     let is_found_by_scans =
-        is_silent && !facts.reports_no_workers() && share > Some(facts.limits.fallback_share);
+        is_silent && !facts.sample.reports_no_workers() && share > Some(facts.limits.fallback_share);
     if is_found_by_scans || reports_idle_listener(facts, is_silent) {
         return Some(MissingLink { missing, effect: usual_effect(facts) });
     }
@@ -157,7 +157,7 @@ fn link_missing_lately(facts: Facts<'_>) -> Option<MissingLink> {
 }
 
 fn usual_effect(facts: Facts<'_>) -> String {
-    if facts.reports_no_workers() {
+    if facts.sample.reports_no_workers() {
         return "they wait for the next poll".to_owned();
     }
     format!("workers find jobs by their fallback scan within {}", age(facts.fallback_s))
@@ -170,7 +170,7 @@ pub(in crate::diagnosis) fn about_unheard_wake_ups(facts: Facts<'_>) -> Option<&
     // The wake-up of the first waiting job is as old as the standstill.
     let is_sent = chain.woken_ago_s? <= still.seconds + SAME_AGE_S && chain.lacking != Some(Break::Unsent);
     let lacks_listener = facts.sample.clients.lacks_listener && facts.worker_sessions()?.listeners == 0;
-    (is_sent && lacks_listener && facts.reports_no_workers() && facts.at_work() == Some(0))
+    (is_sent && lacks_listener && facts.sample.reports_no_workers() && facts.at_work() == Some(0))
         .then_some(UNHEARD)
 }
 
@@ -226,7 +226,7 @@ fn seems_to_lack_listener(facts: Facts<'_>) -> bool {
 
 /// A remark for a healthy queue whose workers don't report: how soon they claim, or why they don't.
 pub(in crate::diagnosis) fn about_wake_ups(facts: Facts<'_>) -> Option<String> {
-    if !facts.reports_no_workers() {
+    if !facts.sample.reports_no_workers() {
         return None;
     }
     if let Some(polling) = polling(facts) {
@@ -245,7 +245,7 @@ pub(in crate::diagnosis) fn about_wake_ups(facts: Facts<'_>) -> Option<String> {
 /// A note for a queue whose workers have answered wake-ups, and don't any more. A quick poll may keep all jobs within their limit.
 pub(in crate::diagnosis) fn about_lost_wake_ups(facts: Facts<'_>) -> Option<String> {
     let chain = chain_of(facts);
-    if !facts.reports_no_workers() || !chain.were_answered {
+    if !facts.sample.reports_no_workers() || !chain.were_answered {
         return None;
     }
     if let Some(polling) = polling(facts) {
@@ -270,7 +270,7 @@ pub(crate) fn describe_chain(facts: Facts<'_>) -> Option<ChainText> {
         WakeUps::Unheard { .. } => (Some(Break::Unanswered), true),
         _ => (polling.map(|polling| polling.missing).or(lacking(facts)), false),
     };
-    if missing.is_none() && !facts.reports_no_workers() {
+    if missing.is_none() && !facts.sample.reports_no_workers() {
         return None;
     }
     let late = polling.map_or_else(|| "jobs wait".to_owned(), waits_for_poll);
@@ -327,7 +327,7 @@ fn has_idle_session(facts: Facts<'_>) -> bool {
         .map_or(facts.waits().longest_free_s, |quiet| quiet.min(facts.waits().longest_free_s));
     let would_listen = sessions.listeners > 0 || is_there && is_delay(facts, waited);
     let listens = was_woken || would_listen && facts.sample.ways.always_wakes;
-    facts.reports_no_workers()
+    facts.sample.reports_no_workers()
         && listens
         && facts.at_work() == Some(0)
         && waited >= NOT_POLLED_S

@@ -23,15 +23,8 @@ impl<'a> Facts<'a> {
         self.roster().alive().any(|worker| !worker.status.is_missing())
     }
 
-    /// Whether this is somebody else's queue, whose workers don't report to pgwake.
-    pub(in crate::diagnosis::state) fn reports_no_workers(&self) -> bool {
-        let workers = &self.sample.workers;
-        matches!(workers.trouble(), Some(Trouble::NotApplicable(_)))
-            || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
-    }
-
     pub(in crate::diagnosis) fn worker_sessions(&self) -> Option<WorkerSessions> {
-        self.sample.activity.sessions.current().copied()
+        self.roster().sessions(self.sample)
     }
 
     pub(in crate::diagnosis) fn has_worker_session(&self) -> bool {
@@ -69,10 +62,6 @@ pub(in crate::diagnosis) fn why_heartbeats_are_unread<'a>(facts: Facts<'a>) -> O
     facts.sample.library_workers.failure()
 }
 
-pub(in crate::diagnosis::state) fn has_leader(facts: Facts<'_>) -> bool {
-    facts.sample.activity.leader.current().is_some_and(Option::is_some)
-}
-
 /// Whether the library's workers elect a leader, and there is none.
 pub(in crate::diagnosis::state) fn lacks_leader(facts: Facts<'_>) -> bool {
     facts.sample.activity.leader.current() == Some(&None)
@@ -81,7 +70,7 @@ pub(in crate::diagnosis::state) fn lacks_leader(facts: Facts<'_>) -> bool {
 /// Whether the workers are known to be gone or throttled, to poll, or to take only some types.
 pub(in crate::diagnosis) fn is_none_ready_to_claim(facts: Facts<'_>) -> bool {
     let mut reports = facts.sample.live_reports();
-    !facts.reports_no_workers()
+    !facts.sample.reports_no_workers()
         && !reports.any(|w| w.budget != BudgetState::Waiting && !w.uses_sql() && w.types.is_empty())
 }
 
@@ -100,7 +89,7 @@ pub(in crate::diagnosis) fn why_probably_unserved(facts: Facts<'_>) -> Option<St
         || is_served
         || are_all_dead
         || about_refused_claims(facts, still).is_some()
-        || !facts.reports_no_workers()
+        || !facts.sample.reports_no_workers()
         || facts.at_work() > Some(0)
         || !facts.hung_leases().is_empty()
     {

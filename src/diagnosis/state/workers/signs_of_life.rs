@@ -18,7 +18,7 @@ impl Facts<'_> {
 }
 
 pub(in crate::diagnosis) fn has_heartbeat_in(facts: Facts<'_>, still: Standstill) -> bool {
-    has_heartbeat_within(facts, still.seconds - AFTER_THE_STOP_S)
+    facts.roster().has_heartbeat_within(still.seconds - AFTER_THE_STOP_S)
 }
 
 pub(in crate::diagnosis) fn has_claim_in(facts: Facts<'_>, still: Standstill) -> bool {
@@ -34,9 +34,4 @@ pub(in crate::diagnosis) fn about_refused_claims(facts: Facts<'_>, still: Stands
 fn is_during(facts: Facts<'_>, still: Standstill, statement: Option<DateTime<Utc>>) -> bool {
     let within_s = (still.seconds - AFTER_THE_STOP_S).min(ACTIVE_FOR_S);
     statement.is_some_and(|at| (facts.sample.taken_at - at).as_seconds_f64() < within_s)
-}
-
-/// Whether a live worker has sent a heartbeat within this many seconds.
-pub(in crate::diagnosis) fn has_heartbeat_within(facts: Facts<'_>, seconds: f64) -> bool {
-    facts.roster().alive().any(|worker| worker.silent_s(facts.sample.taken_at) < seconds)
 }

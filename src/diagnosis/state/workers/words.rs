@@ -59,12 +59,7 @@ impl Facts<'_> {
 
     /// Whether the clients have left, and leases are still held. A pool also closes the idle sessions of a worker that hangs.
     pub(in crate::diagnosis) fn are_hung_or_gone(&self) -> bool {
-        self.is_absence_only_observed() && !self.leases().is_empty()
-    }
-
-    /// Whether the clients have left a table whose profile doesn't say that workers keep a connection.
-    pub(in crate::diagnosis) fn is_absence_only_observed(&self) -> bool {
-        self.sample.ways.may_disconnect && self.roster().deserted_at.is_some()
+        self.roster().is_absence_only_observed() && !self.leases().is_empty()
     }
 
     /// Says so if no worker of the application shows a sign of life, but a drain does.
@@ -84,7 +79,7 @@ impl Facts<'_> {
 }
 
 /// Says so if pgwake saw the workers' sessions end, and nothing has shown a worker since.
-pub(in crate::diagnosis) fn about_ended_sessions(facts: Facts<'_>) -> Option<String> {
+fn about_ended_sessions(facts: Facts<'_>) -> Option<String> {
     let roster = facts.roster();
     if facts.are_hung_or_gone() {
         return Some(format!(
@@ -92,7 +87,7 @@ pub(in crate::diagnosis) fn about_ended_sessions(facts: Facts<'_>) -> Option<Str
             ago(facts.ago_s(roster.deserted_at?))
         ));
     }
-    Some(about_all_sessions(facts.ago_s(roster.all_left_at.or(roster.deserted_at)?)))
+    Some(about_all_sessions(facts.ago_s(roster.all_left_at?)))
 }
 
 /// `relay-1 on 10.0.0.7 may hang: it has sent nothing for 13m, while others claim`.

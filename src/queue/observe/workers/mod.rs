@@ -1,6 +1,5 @@
-//! Workers, their sessions and their claims.
+//! Workers and their claims.
 
 pub(super) mod own_workers;
 pub(super) mod step_reader;
 pub(super) mod worker_history;
-pub(super) mod worker_sessions;

@@ -11,7 +11,7 @@ use chrono::{DateTime, Utc};
 use tokio::join;
 
 use super::answers::only_if;
-use crate::estimate::{Backend, Calls, ClientsRead, ClientsWanted, LossCounts, ServerSessions, Sign};
+use crate::estimate::{Calls, ClientsRead, ClientsWanted, LossCounts, ServerSessions, SessionsRead, Sign};
 use crate::model::{ConnectionLimit, Reading, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{self, LocalReports, Queue, WorkerPast};
@@ -19,8 +19,9 @@ pub(in crate::sampler) use limits::{IS_CLIENT, SERVER_LIMIT};
 use losses::LossReader;
 use statements::Statements;
 
-/// The server compares each busy session with this many signs of claims at most.
-const MAX_SIGNS: usize = 8;
+/// The server compares each busy session with the signs of so many queues, and with more only while their jobs wait or run.
+const USUAL_SIGNS: usize = 8;
+const MAX_SIGNS: usize = 200;
 
 #[derive(Debug, Default)]
 pub(in crate::sampler) struct ClientWatch {
@@ -31,7 +32,7 @@ pub(in crate::sampler) struct ClientWatch {
 }
 
 pub(in crate::sampler) struct Answers {
-    backends: Result<Vec<Backend>, Trouble>,
+    sessions: Option<Result<SessionsRead, Trouble>>,
     losses: Option<Result<LossCounts, Trouble>>,
     pasts: Vec<WorkerPast>,
     /// One entry for each queue.
@@ -42,7 +43,7 @@ impl ClientWatch {
     /// The server may have restarted, or be another.
     pub(in crate::sampler) fn forget_server(&mut self) {
         self.losses = LossReader::default();
-        Arc::make_mut(&mut self.sessions).forget_losses();
+        Arc::make_mut(&mut self.sessions).forget_server();
     }
 
     /// `wanted` has an entry for each queue. `follows_sessions`: whether passes come often enough to see listeners and claims of
@@ -56,6 +57,7 @@ impl ClientWatch {
     ) -> Answers {
         let known = Arc::make_mut(&mut self.sessions);
         known.is_behind_pooler = session.is_behind_pooler();
+        known.is_in_fleet = !follows_sessions;
         let mut with_pasts = Vec::new();
         let mut signs: Vec<Sign<'_>> = Vec::new();
         for (queue, wanted) in queues.iter().zip(wanted) {
@@ -63,9 +65,12 @@ impl ClientWatch {
             if wanted.pasts {
                 with_pasts.push(queue);
             }
-            if wanted.statements {
-                add_sign(&mut signs, Sign::of(queue));
+            if follows_sessions && wanted.sessions {
+                add_sign(&mut signs, Sign::of(queue), USUAL_SIGNS);
             }
+        }
+        for (queue, _) in queues.iter().zip(wanted).filter(|(_, wanted)| wanted.census) {
+            add_sign(&mut signs, Sign::of(queue), MAX_SIGNS);
         }
         let pasts = async {
             if with_pasts.is_empty() {
@@ -75,21 +80,19 @@ impl ClientWatch {
             queue::read_pasts(session, &with_pasts).await.unwrap_or_default()
         };
         let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
-        let backends = async {
-            match follows_sessions {
-                true => backends::read(session, known, &signs).await.map_err(|e| e.trouble()),
-                false => Err(Trouble::NotApplicable("not followed in a fleet".to_owned())),
-            }
+        let sessions = async {
+            backends::read(session, known, &signs, follows_sessions).await.map_err(|e| e.trouble())
         };
-        let (backends, mut pasts, limits, _, losses) = join!(
-            backends,
+        let reads_statements = follows_sessions && wanted.iter().any(|wanted| wanted.statements);
+        let (sessions, mut pasts, limits, _, losses) = join!(
+            only_if(follows_sessions || !signs.is_empty(), sessions),
             pasts,
             only_if(wanted.iter().any(|wanted| wanted.limits), limits::read(session, &relations)),
-            only_if(follows_sessions && !signs.is_empty(), self.statements.refresh(session, queues)),
+            only_if(reads_statements, self.statements.refresh(session, queues)),
             only_if(follows_sessions, self.losses.read(session)),
         );
         pasts.extend(self.local.pasts());
-        Answers { backends, losses: losses.flatten(), pasts, limits }
+        Answers { sessions, losses: losses.flatten(), pasts, limits }
     }
 
     /// Divides the answers among the queues for which they were read.
@@ -100,7 +103,7 @@ impl ClientWatch {
         now: DateTime<Utc>,
     ) -> Vec<ClientsRead> {
         let sessions = Arc::make_mut(&mut self.sessions);
-        sessions.add_backends(answers.backends, now);
+        sessions.add_read(answers.sessions, now);
         if let Some(losses) = answers.losses {
             sessions.add_losses(losses);
         }
@@ -128,10 +131,10 @@ impl ClientWatch {
     }
 }
 
-fn add_sign<'a>(signs: &mut Vec<Sign<'a>>, sign: Sign<'a>) {
+fn add_sign<'a>(signs: &mut Vec<Sign<'a>>, sign: Sign<'a>, most: usize) {
     if let Some(known) = signs.iter_mut().find(|known| known.text == sign.text) {
         known.merge(sign);
-    } else if signs.len() < MAX_SIGNS {
+    } else if signs.len() < most {
         signs.push(sign);
     }
 }
