@@ -2,12 +2,13 @@
 # Runs the benchmarks of benches/RESULTS.md on throwaway servers.
 #   run.sh incidents [OPTION…]      grades the verdict on healthy and broken queues
 #   run.sh backlog NAME [OPTION…]   measures the dashboard on large backlogs
+#   run.sh history PROGRAM          measures the history, its readers and replay
 #   run.sh peers [OPTION…]          compares the worker with other queues, installed into target/peers
 #   run.sh figures                  measures the dashboard's speed and memory
 #   run.sh [quick] producers        measures the commits of producers
 #   run.sh row_lock                 compares the worker's row locks with a plain SQL loop
 #   run.sh worker_limits            reports each time limit of the worker as held or missed
-# The first three list their options with --help.
+# The first four list their options with --help.
 set -euo pipefail
 caller=$PWD
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -19,9 +20,12 @@ cd "$root"
 if [[ ${1:-} == incidents || ${1:-} == backlog ]]; then
     exec python3 -B -m benches "$caller" "$1.main" "${@:2}"
 fi
+if [[ ${1:-} == history ]]; then
+    exec python3 -B -m benches "$caller" history "${@:2}"
+fi
 
 list() {
-    sed -n '2,10s/^# //p' benches/run.sh
+    sed -n '2,11s/^# //p' benches/run.sh
     exit 0
 }
 
@@ -31,7 +35,7 @@ for word in "$@"; do
     case $word in
     quick) quick=(quick) ;;
     figures | producers | row_lock | worker_limits | peers) parts+=("$word") ;;
-    incidents | backlog)
+    incidents | backlog | history)
         echo "run.sh: $word runs alone, so name it first: run.sh $word [OPTION…]" >&2
         exit 2
         ;;

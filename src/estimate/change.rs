@@ -13,10 +13,9 @@ use std::collections::{HashSet, VecDeque};
 
 use chrono::{DateTime, Utc};
 
-use super::line::Departures;
 use super::times::seconds_between;
 use crate::model::constants::{FRESH_ATTEMPTS, SAME_RHYTHM, VANISH_WITHIN_S};
-use crate::model::{Lease, Reading, Sample};
+use crate::model::{Lease, LineDepartures, Reading, Sample};
 
 /// Tolerance for two measurements of one job's age, in seconds.
 const SAME_S: f64 = 0.2;
@@ -60,6 +59,11 @@ impl Moment {
         }
     }
 
+    /// A finished sample may count some jobs twice, as ready and as blocked.
+    pub(super) fn forget_count(&mut self) {
+        self.undone = None;
+    }
+
     /// The leases of a later sample that weren't there yet.
     pub(super) fn new_runs_in<'a>(&self, later: &'a Sample) -> Vec<&'a Lease> {
         let Some(known) = &self.leases else { return Vec::new() };
@@ -67,7 +71,7 @@ impl Moment {
     }
 
     /// Where jobs can't be followed by id, a later due time at the front says that the first one has left.
-    pub(super) fn departures_by_age(&self, now: &Self, sample: &Sample) -> Departures {
+    pub(super) fn departures_by_age(&self, now: &Self, sample: &Sample) -> LineDepartures {
         let least_growth = (now.at - self.at).as_seconds_f64() - self.delay_s - SAME_S;
         let is_age_bound = sample.vitals.oldest_ready.is_bound() && sample.survey.is_some();
         // In a large table, nothing else shows that the first jobs were given up.
@@ -79,11 +83,11 @@ impl Moment {
         let new_runs = self.new_runs_in(sample);
         let is_restarted = new_runs.iter().any(|run| run.attempts > Some(FRESH_ATTEMPTS));
         let has_only_started = is_restarted || !new_runs.is_empty() && !has_run_ended(self, now);
-        Departures {
+        LineDepartures {
             vanished: has_left && !has_only_started,
             first_left: has_left,
             front_moved: has_left,
-            ..Departures::default()
+            ..LineDepartures::default()
         }
     }
 }
@@ -101,7 +105,9 @@ fn key(lease: &Lease) -> (String, String) {
 #[derive(Default)]
 pub(super) struct Change {
     /// What has become of the first jobs in line.
-    pub left: Departures,
+    pub left: LineDepartures,
+    /// Whether missing jobs may have been given up, or be in an unknown state.
+    pub may_be_set_aside: bool,
     /// Whether all leases of the sample before are known.
     pub are_runs_compared: bool,
     /// Whether either read of the leases has failed, so that runs may have piled up unseen.
@@ -141,7 +147,7 @@ impl RunMemory {
         before: &Moment,
         now: &Moment,
         sample: &Sample,
-        left: Departures,
+        left: LineDepartures,
         new_runs: &[&Lease],
         may_be_set_aside: bool,
     ) -> Change {
@@ -149,6 +155,7 @@ impl RunMemory {
         let has_new_run = !new_runs.is_empty();
         let mut change = Change {
             left,
+            may_be_set_aside,
             are_runs_compared: before.leases.is_some(),
             have_leases_failed: before.have_leases_failed || now.have_leases_failed,
             has_new_run,
@@ -250,7 +257,8 @@ mod tests {
         for (ids, new, piles_up) in [(&[1][..], 1, false), (&[1, 2], 2, true), (&[1, 3], 3, false)] {
             let sample = running(ids);
             let now = Moment::of(&sample);
-            let change = memory.compare(&before, &now, &sample, Departures::default(), &[&run(new)], false);
+            let change =
+                memory.compare(&before, &now, &sample, LineDepartures::default(), &[&run(new)], false);
             assert_eq!((change.has_new_job_started, change.do_runs_pile_up), (true, piles_up), "job {new}");
             before = now;
         }

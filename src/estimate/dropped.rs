@@ -68,6 +68,13 @@ impl Dropped {
         self.earlier.push_back(now);
     }
 
+    /// `jobs` is the sum in an earlier watcher's sample.
+    pub(super) fn resume(&mut self, jobs: Option<u64>, now: DateTime<Utc>) {
+        if let Some(jobs) = jobs.filter(|_| jobs != self.recent_jobs(now)) {
+            (self.jobs, self.last_at) = (jobs, Some(now));
+        }
+    }
+
     /// Whether the counts of the last minutes say nothing about work.
     pub(super) fn is_recent(&self, now: DateTime<Utc>) -> bool {
         self.last_at.is_some_and(|at| seconds_between(at, now) < STOPPED_AFTER_S)

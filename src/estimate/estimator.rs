@@ -19,6 +19,7 @@ use super::past::Remembered;
 use super::rates::{WorkerHistory, WorkerRates};
 use super::reclaims::Reclaims;
 use super::releases::{Release, Releases};
+use super::resume::{BRIDGE, EndedClients};
 use super::resumes::Resumes;
 use super::retries::Retries;
 use super::returns::Returns;
@@ -29,8 +30,8 @@ use super::usage_growth::UsageGrowth;
 use super::wanted::{Lull, Wanted, may_wait_for_locks, stands_still};
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, Counts, Flow, JobState, Lease, LockedRows, Reading, Sample, Trouble, Turnover,
-    Vitals, WorkerRow, WorkerRows,
+    Activity, Counters, Counts, Flow, JobState, Lease, LockedRows, Reading, ReleasedJobs, Sample, Trail,
+    Trouble, Turnover, Vitals, WorkerRow, WorkerRows,
 };
 
 #[derive(Default)]
@@ -59,6 +60,14 @@ pub(crate) struct Estimator {
     /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
     rows: Option<u64>,
     has_shrunk: bool,
+    /// The trail of the next sample, as far as it's known.
+    trail: Trail,
+    /// `None` unless it goes on from an earlier watcher.
+    ended_clients: Option<EndedClients>,
+    /// In that watcher's last sample. It stands for the first own one, unless their counts can be compared.
+    were_ids_gone: Option<bool>,
+    /// That sample's counts, if they can.
+    earlier_counts: Option<JobCounts>,
 }
 
 /// What the counts and the workers' reports say about the time since the sample before.
@@ -94,6 +103,9 @@ impl Estimator {
         if let Some(clients) = &read.clients {
             wanted.clients = self.clients.complete(&mut sample, clients, read.server.is_standby);
         }
+        if let Some(earlier) = &self.ended_clients {
+            earlier.add_events(&mut sample);
+        }
         self.leave_out_unknown_rows(&mut sample, &read, &mut movement);
         self.add_ends(&mut sample, &mut read, &mut movement);
         self.add_progress(&mut sample, &mut read, movement, limits, &mut wanted);
@@ -103,9 +115,73 @@ impl Estimator {
             sample.activity.missed.extend(read.cancelled.missed.take());
         }
         add_doubts(&mut sample, &read);
+        self.trail.last_id.take_if(|_| sample.counts != self.last.counts);
         sample.cost = read.cost;
+        let trail = take(&mut self.trail);
+        if let Some(origin) = read.origin {
+            let inflow = read
+                .periodic
+                .inflow
+                .current()
+                .map(|inflow| inflow.by_named_queue.clone().into_iter().collect());
+            let mut trail = Trail { origin, inflow, ..trail };
+            self.pace.leave_trail(&mut trail);
+            self.retries.leave_trail(&mut trail);
+            self.ends.leave_trail(&mut trail);
+            sample.trail = Some(Box::new(trail));
+        }
         self.wanted = Some(self.plan_next_pass(&sample, wanted));
         sample
+    }
+
+    /// Takes the samples of an earlier watcher, oldest first and before the first step.
+    pub(crate) fn resume(&mut self, sample: &Sample, trail: &Trail, limits: &Thresholds) {
+        let now = sample.taken_at;
+        for released in &trail.releases {
+            let jobs = released.numbers.iter().copied().collect();
+            self.add_release(Release { began: released.began, ended: released.ended, jobs }, &released.ids);
+        }
+        self.trail = Trail::default();
+        if let Some(rows) = sample.workers.current() {
+            self.workers.update(rows, now);
+        }
+        self.usage.measure(&sample.vitals.queue_usage, now);
+        self.resumes.resume(sample);
+        self.retries.resume(sample, trail);
+        let waiting = Vec::from_iter(trail.waiting.iter().map(super::line::first_job));
+        self.runs.add_waiting(&waiting, now);
+        self.pace.resume(sample, trail, limits);
+        self.runs.resume(sample);
+        self.reclaims.update(sample, Some(&waiting), self.runs.released_at());
+        self.vanished.update(trail.turnover, sample);
+        self.past.resume(sample);
+        self.ends.resume(sample, trail, &self.vanished, take(&mut self.runs.ended));
+        let inflow = trail.inflow.clone().map(|by_name| crate::queue::Inflow {
+            all: sample.activity.became_due.current().copied().unwrap_or(0.0),
+            by_named_queue: by_name.into_iter().collect(),
+        });
+        let context = named_queues::Context {
+            ends: &self.ends,
+            inflow: inflow.as_ref(),
+            limits,
+            most_done: None,
+            put_back_at: self.retries.put_back_at(),
+            are_jobs_dropped: self.pace.are_jobs_dropped(now),
+        };
+        self.named_queues.resume(sample, context);
+        self.returns.follow(sample, sample.activity.pace.as_ref().and_then(|pace| pace.last_work()));
+        if sample.ways.holds_by_lock {
+            self.row_locks.update(sample);
+        }
+        self.clients.resume(sample);
+        self.ended_clients = Some(EndedClients::of(sample));
+        self.earlier_counts = trail.last_id.map(|id| JobCounts::new(now, Ok(Some(id)), &sample.counts));
+        self.were_ids_gone = trail.moves.and_then(|moves| moves.are_ids_gone);
+    }
+
+    /// The waiting jobs that the next pass should look up. After [`Estimator::resume`], even the first pass has some.
+    pub(crate) fn followed_ids(&self) -> Vec<String> {
+        self.pace.followed_ids()
     }
 
     /// What the next pass should look up. `None` before the first sample.
@@ -121,6 +197,9 @@ impl Estimator {
     }
 
     pub(crate) fn add_release(&mut self, release: Release, ids: &[String]) {
+        let (began, ended, numbers) =
+            (release.began, release.ended, release.jobs.iter().copied().collect());
+        self.trail.releases.push(ReleasedJobs { began, ended, ids: ids.to_vec(), numbers });
         self.returns.add_release(ids, release.ended);
         self.runs.add_release(release.ended);
         self.retries.add_release();
@@ -200,6 +279,14 @@ impl Estimator {
         let mut counts = JobCounts::new(now, arrived, &sample.counts);
         counts.inserters = inserts.open;
         counts.lacks_state &= !read.table.counts_unmarked;
+        self.trail.last_id = last_id.filter(|_| !read.server.is_standby && !sample.counts.has_earlier(now));
+        // Another role may have another counter.
+        if let Some(mut earlier) =
+            self.earlier_counts.take().filter(|_| last_id.is_some() && !read.is_rewound)
+        {
+            earlier.lacks_state &= !read.table.counts_unmarked;
+            self.balance.add(earlier, false);
+        }
         let entry = if sample.counts.has_earlier(now) {
             let open = Counts { failed: Reading::default(), ..sample.counts.clone() };
             if arrivals_lag && !open.has_earlier(now) {
@@ -291,7 +378,7 @@ impl Estimator {
     ) {
         let Movement { mut counters, done, turnover } = moved;
         let gone = turnover.map(|turnover| turnover.gone as f64);
-        counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
+        counters.are_ids_gone = gone.map(|jobs| jobs > 0.0).or(self.were_ids_gone.take());
         counters.done_by_ids = done_by_ids(&self.vanished);
         self.retries.follow(sample);
         if let Some(first_jobs) = &mut read.first_jobs {
@@ -304,6 +391,9 @@ impl Estimator {
             wanted.clients.census =
                 self.clients.count_sessions(sample, clients, &pace, read.server.is_standby);
         }
+        if let Some(earlier) = &mut self.ended_clients {
+            earlier.add_sessions(sample);
+        }
         self.runs.update(sample);
         let waiting = read.first_jobs.as_ref().map(|first| first.jobs.as_slice());
         sample.activity.reclaimed = self.reclaims.update(sample, waiting, self.runs.released_at());
@@ -313,7 +403,10 @@ impl Estimator {
             }
             it
         });
-        sample.activity.seen_ends = self.vanished.update(without_give_up, sample);
+        let has_just_resumed = self.ended_clients.is_some() && self.wanted.is_none();
+        self.trail.turnover = without_give_up
+            .or((has_just_resumed && self.vanished.just_succeeded().is_some()).then_some(BRIDGE));
+        sample.activity.seen_ends = self.vanished.update(self.trail.turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
         self.past.note_release(self.runs.last_release());
         self.past.note_turnover(sample, turnover);
@@ -349,7 +442,6 @@ impl Estimator {
         let may_have_dead_holder =
             self.wanted.as_ref().is_some_and(|it| it.all_leases) || !sample.has_all_leases();
         Wanted {
-            followed_ids: self.pace.followed_ids(),
             glimpses: self.runs.wants_glimpses(sample),
             deaths: self.past.do_deaths_count(),
             row_locks: may_wait_for_locks(last)

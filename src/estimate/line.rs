@@ -3,7 +3,7 @@
 //! The age of the oldest job can't tell a queue that stands still from one forgotten job that all others pass.
 //!
 //! 1. pgwake follows the first waiting jobs by id, and looks them up again in each pass.
-//! 2. Each has started, is done, has vanished, or still waits. That gives the [`Departures`].
+//! 2. Each has started, is done, has vanished, or still waits. That gives the [`LineDepartures`].
 //! 3. A job that still waits is *left behind* if a later one of its named queue has started, or if many later ids are gone. Those
 //!    ids name no queue, so they count only while `named_queues` doesn't put them down to another.
 //! 4. Up to ten such jobs are leftovers, and so is any job after a week. The job behind them says how late the queue is. More
@@ -21,7 +21,10 @@ use crate::model::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S,
     WAITS_S,
 };
-use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, QueuePace, Sample, Served, UnheardJob};
+use crate::model::{
+    FollowedJob, JobState, Lease, Line, LineDepartures, LineSign, OvertakenJob, Pace, QueuePace, Sample,
+    Served, Trail, UnheardJob,
+};
 use crate::queue::FirstJob;
 use crate::text::clean;
 
@@ -70,18 +73,9 @@ struct ListenerBack {
     ready_jobs: Option<u64>,
 }
 
-/// What has become of the followed jobs since the last pass.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Departures {
-    /// One is done, or has begun one of its first attempts.
-    pub worked: bool,
-    pub succeeded: bool,
-    pub restarted: bool,
-    pub vanished: bool,
-    /// Whether the very first job is among them.
-    pub first_left: bool,
-    /// Whether a job has started that became due together with the first.
-    pub front_moved: bool,
+pub(super) fn first_job(job: &FollowedJob) -> FirstJob {
+    let FollowedJob { id, named_queue, due, attempts, .. } = job.clone();
+    FirstJob { id, named_queue, due, attempts, last_run: None }
 }
 
 #[derive(Default)]
@@ -103,6 +97,52 @@ impl LineWatch {
         self.waiting.iter().map(|it| it.job.id.clone()).collect()
     }
 
+    pub(super) fn leave_trail(&self, trail: &mut Trail) {
+        trail.last_id_gone = self.last_gone;
+        // A reader cleans what it reads, and would then look for another job.
+        for known in self.waiting.iter().filter(|known| crate::text::is_plain(&known.job.id)) {
+            let signs = [
+                (LineSign::DueTimeReplaced, known.is_replaced),
+                (LineSign::Overtaken, known.is_overtaken),
+                (LineSign::PassedInQueue, known.is_passed_in_queue),
+                (LineSign::LaterIdsGone, known.are_later_ids_gone),
+                (LineSign::IdsOfOthers, known.are_ids_of_others),
+                (LineSign::FrontStood, known.has_stood),
+            ];
+            trail.waiting.push(FollowedJob {
+                id: known.job.id.clone(),
+                named_queue: known.job.named_queue.clone(),
+                due: known.job.due,
+                attempts: known.job.attempts,
+                joined_after: known.joined_after,
+                signs: signs.into_iter().filter_map(|(sign, is_set)| is_set.then_some(sign)).collect(),
+            });
+        }
+    }
+
+    pub(super) fn resume(&mut self, trail: &Trail, now: DateTime<Utc>) {
+        self.waiting.clear();
+        for job in trail.waiting.iter().take(MOST_FOLLOWED) {
+            let has = |sign| job.signs.contains(&sign);
+            self.waiting.push(Waiting {
+                job: first_job(job),
+                is_replaced: has(LineSign::DueTimeReplaced),
+                is_overtaken: has(LineSign::Overtaken),
+                is_passed_in_queue: has(LineSign::PassedInQueue),
+                are_later_ids_gone: has(LineSign::LaterIdsGone),
+                are_ids_of_others: has(LineSign::IdsOfOthers),
+                joined_after: job.joined_after,
+                has_stood: has(LineSign::FrontStood),
+                listener_back: None,
+            });
+        }
+        self.last_gone = trail.last_id_gone;
+        self.last_front = self.first_due().unwrap_or(now);
+        if trail.moves.is_some_and(|moves| moves.left.first_left) {
+            self.first_left_at = Some(now);
+        }
+    }
+
     /// `new_runs` began since the last pass. Retried jobs with old due times may have pushed the followed ones out of the read.
     pub(super) fn update(
         &mut self,
@@ -110,10 +150,10 @@ impl LineWatch {
         new_runs: &[&Lease],
         has_retried: bool,
         served: Served,
-    ) -> Departures {
+    ) -> LineDepartures {
         let may_be_pushed_out = has_retried && read.jobs.len() > MOST_LEFTOVERS;
         let front_moved = new_runs.iter().any(|run| self.is_from_front(run));
-        let mut left = Departures { front_moved, ..Departures::default() };
+        let mut left = LineDepartures { front_moved, ..LineDepartures::default() };
         let is_outsider =
             |run: &&Lease| run.attempts <= Some(1) && self.waiting.iter().all(|it| it.job.id != run.id);
         let outsiders = Vec::from_iter(new_runs.iter().copied().filter(is_outsider));

@@ -12,6 +12,7 @@
 //! | What does the table remember of each type, and which jobs recur? | `past` |
 //! | How long do jobs run, and who holds them? | `runs`, `leases` |
 //! | Which sessions may be workers', and which clients have come, gone or reconnected? | `clients` |
+//! | What did an earlier watcher know? | `resume` |
 //! | What should the next pass look up? | `wanted` |
 //!
 //! An `Observation` goes in at `Estimator::step`, which has the order of the steps, and a whole sample comes out.
@@ -47,6 +48,7 @@ mod rates;
 mod reclaims;
 mod relapse;
 mod releases;
+mod resume;
 mod resumes;
 mod retries;
 mod returns;

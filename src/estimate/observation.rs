@@ -26,6 +26,8 @@ pub(crate) struct Observation {
     /// The server's time for this queue's batch. Its figures may be that much newer than `taken_at`.
     pub batch_ms: f64,
     pub ways: Ways,
+    /// Only for a history, whose samples get a trail.
+    pub origin: Option<crate::model::Origin>,
     pub table: TableTraits,
     /// Whether the table has gone back in time, or an action has just changed many of its jobs.
     pub is_rewound: bool,

@@ -23,7 +23,7 @@ use super::shrinking::{Front, Shrinking, most_done};
 use super::times::{latest, seconds_before, seconds_between};
 use crate::config::Thresholds;
 use crate::model::constants::{FEW_FAILED, HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
-use crate::model::{JobState, Lease, Line, Pace, Proof, Reading, Sample, Trouble};
+use crate::model::{JobState, Lease, Line, Moves, Pace, Proof, Reading, Sample, Trail, Trouble};
 
 /// A crash loop shows a restart at least this often.
 const RESTARTS_WITHIN_S: f64 = 60.0;
@@ -75,6 +75,8 @@ pub(super) struct Progress {
     may_have_succeeded_at: Option<DateTime<Utc>>,
     late_since: Option<DateTime<Utc>>,
     had_worker: bool,
+    /// Since the sample before the last.
+    moves: Option<Moves>,
 }
 
 impl Progress {
@@ -123,6 +125,13 @@ impl Progress {
         let worked_before = self.last_work;
         self.last_work = proof::last_work(&evidence, worked_before);
         self.runs.remember(sample, &change);
+        let (left, may_be_set_aside) = (change.left, change.may_be_set_aside);
+        self.moves = before.as_ref().map(|_| Moves {
+            left,
+            has_moved,
+            may_be_set_aside,
+            are_ids_gone: counters.are_ids_gone,
+        });
         match &before {
             Some(before) => self.note_moves(before, sample, &change, has_moved, counters, limit_s),
             None => self.begin_to_watch(now),
@@ -157,6 +166,65 @@ impl Progress {
             sample.vitals.oldest_ready = Reading::at_least(Some(seconds), sample.taken_at);
         }
         pace
+    }
+
+    pub(super) fn leave_trail(&self, trail: &mut Trail) {
+        trail.moves = self.moves;
+        self.line.leave_trail(trail);
+    }
+
+    /// Goes through an earlier watcher's sample. What that one has concluded from the ends is taken as it is.
+    pub(super) fn resume(&mut self, sample: &Sample, trail: &Trail, limits: &Thresholds) {
+        let Some(pace) = &sample.activity.pace else { return };
+        let (now, moves) = (sample.taken_at, trail.moves.unwrap_or_default());
+        let counters = FromCounters { are_ids_gone: moves.are_ids_gone, ..FromCounters::default() };
+        if counters.are_ids_gone != Some(false) {
+            self.may_have_succeeded_at = Some(now);
+        }
+        let limit_s = sample.ways.limit(None, |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
+        let before = self.take_comparable(sample).filter(|_| trail.moves.is_some());
+        let mut change = Change::default();
+        if let (Some(before), Some(moment)) = (&before, &self.before) {
+            let new_runs = before.new_runs_in(sample);
+            change =
+                self.runs.compare(before, moment, sample, moves.left, &new_runs, moves.may_be_set_aside);
+        }
+        self.runs.remember(sample, &change);
+        self.line.resume(trail, now);
+        self.was_line_read = !trail.waiting.is_empty() || sample.counts.ready.exact_value() == Some(&0);
+        match &before {
+            Some(before) => self.note_moves(before, sample, &change, moves.has_moved, counters, limit_s),
+            None => self.begin_to_watch(now),
+        }
+        if before.is_none() && trail.moves.is_some() {
+            // That watcher began before these samples.
+            self.last_move = pace.last_progress;
+            self.pauses.resume(pace.longest_pause_s, limit_s, now);
+        }
+        self.watched_since = pace.known_since.unwrap_or(self.watched_since);
+        if let Some((at, proof)) =
+            pace.last_work().zip(pace.proof.filter(|proof| *proof != Proof::NotRuledOut))
+        {
+            self.last_work = Some(LastWork { at, proof });
+        }
+        self.had_worker = pace.had_worker;
+        self.dropped.resume(pace.dropped, now);
+        let has_all_successes =
+            proof::whole_record(sample).is_some_and(|it| it.is_whole && it.has_all_successes);
+        let had_waited = before.as_ref().is_some_and(|before| before.oldest_s >= Some(JUST_NOW_S));
+        self.leaving.update(
+            sample,
+            change.left.vanished && (had_waited || has_all_successes),
+            change.has_run_ended,
+        );
+        self.shrinks_by(sample, &change, &Sums::default(), counters);
+        self.late_since =
+            self.late_since(sample, limit_s).map(|since| pace.late_since.unwrap_or(since).min(since));
+        if let Some(moment) = &mut self.before
+            && sample.activity.held_back.current().is_some_and(|held| !held.blocked.is_empty())
+        {
+            moment.forget_count();
+        }
     }
 
     /// Corrects the line of a sample that had the first jobs, once the pace of its named queues is known.

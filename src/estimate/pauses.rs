@@ -63,6 +63,15 @@ impl Pauses {
         self.recent.push(Pause { ended_at, seconds, was_late: self.is_late && !is_short });
     }
 
+    /// Takes the usual pause of a watcher whose single pauses are unknown.
+    pub(super) fn resume(&mut self, usual_s: Option<f64>, limit_s: f64, now: DateTime<Utc>) {
+        let Some(seconds) = usual_s else { return };
+        for _ in 0..2 {
+            self.add(seconds, limit_s, now);
+        }
+        self.moves += ENOUGH_MOVES;
+    }
+
     /// Something has moved in the `gap_s` seconds since the sample before.
     pub(super) fn count_move(&mut self, gap_s: f64, at: DateTime<Utc>) {
         self.add(0.0, 0.0, at);

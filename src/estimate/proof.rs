@@ -154,7 +154,7 @@ mod tests {
     use chrono::TimeDelta;
 
     use super::*;
-    use crate::estimate::line::Departures;
+    use crate::model::LineDepartures;
     use crate::model::{Lease, Reading};
 
     const NOW: DateTime<Utc> = DateTime::UNIX_EPOCH;
@@ -232,7 +232,7 @@ mod tests {
                 Proof::RecordedSuccess => scene.attempts.all.last_success_s = Some(9.0),
                 Proof::UndatedSuccess => scene.succeeded_after = Some(ago(9)),
                 Proof::WorkerReport => scene.reported_after = Some(ago(9)),
-                Proof::FollowedJobDone => change.left = Departures { succeeded: true, ..change.left },
+                Proof::FollowedJobDone => change.left = LineDepartures { succeeded: true, ..change.left },
                 Proof::RunEnded => (change.has_run_ended, change.are_fewer_undone) = (true, true),
                 Proof::JobsKeepVanishing => change.do_jobs_keep_vanishing = true,
                 Proof::NewJobFailed => scene.attempts.all.last_failure_s = Some(9.0),

@@ -33,6 +33,11 @@ impl Resumes {
         }
     }
 
+    pub(super) fn resume(&mut self, sample: &Sample) {
+        self.paused = sample.pauses.value().cloned();
+        self.ended.clone_from(&sample.activity.resumed);
+    }
+
     pub(super) fn update(&mut self, sample: &Sample) -> Vec<Resumed> {
         if let Some(paused) = sample.pauses.current() {
             for pause in self.paused.replace(paused.clone()).unwrap_or_default() {

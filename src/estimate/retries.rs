@@ -7,8 +7,8 @@ use chrono::{DateTime, Utc};
 
 use super::observation::FirstJobs;
 use super::times::seconds_before;
-use crate::model::Sample;
 use crate::model::constants::{MOST_LEFTOVERS, WAITS_S};
+use crate::model::{RetriedJobs, Sample, Trail};
 
 #[derive(Default)]
 pub(super) struct Retries {
@@ -52,6 +52,30 @@ impl Retries {
         }
         self.failed_jobs = failed_jobs;
         self.reads_after_release = self.reads_after_release.saturating_sub(1);
+    }
+
+    pub(super) fn leave_trail(&self, trail: &mut Trail) {
+        trail.retried = self.retry.as_ref().map(|retry| RetriedJobs {
+            at: retry.at,
+            due_before: retry.before.whole_before,
+            waited_already: retry.before.ids.clone(),
+            first: retry.ids.clone(),
+        });
+    }
+
+    pub(super) fn resume(&mut self, sample: &Sample, trail: &Trail) {
+        self.follow(sample);
+        let at = sample.taken_at;
+        let before =
+            |it: &RetriedJobs| LastRead { at, whole_before: it.due_before, ids: it.waited_already.clone() };
+        self.retry =
+            trail.retried.as_ref().map(|it| Retry { at: it.at, before: before(it), ids: it.first.clone() });
+        let last_due = trail.waiting.get(MOST_LEFTOVERS).map_or(at, |last| last.due);
+        let whole_before = seconds_before(last_due, WAITS_S).unwrap_or(last_due);
+        let ids = trail.waiting.iter().map(|job| job.id.clone()).collect();
+        let is_known = !trail.waiting.is_empty() || sample.counts.ready.exact_value() == Some(&0);
+        self.last_read =
+            trail.retried.as_ref().map(before).or(is_known.then_some(LastRead { at, whole_before, ids }));
     }
 
     pub(super) fn put_back_at(&self) -> Option<DateTime<Utc>> {

@@ -208,6 +208,28 @@ impl RunWatch {
         }
     }
 
+    /// Goes through an earlier watcher's sample. That one may have seen more runs: before these samples, or between two.
+    pub(super) fn resume(&mut self, sample: &Sample) {
+        let is_first = self.arrived_at.is_none();
+        if !sample.has_earlier_leases() {
+            self.add_leases(&mut sample.clone());
+        }
+        for lease in sample.leases.current().into_iter().flatten() {
+            if let Some(run) = self.running.get_mut(&lease.id) {
+                run.lease.run = lease.run;
+            }
+        }
+        for seen in sample.activity.pace.iter().flat_map(|pace| &pace.runs).take(MAX_TYPES) {
+            let runs = self.types.entry(seen.job_type.clone()).or_default();
+            let own = runs.summary(&seen.job_type).map_or(0, |own| own.runs);
+            if is_first || seen.longest_s <= SHORT_S {
+                runs.longest_short_s = runs.longest_short_s.max(seen.longest_s);
+                runs.short_runs += seen.runs.saturating_sub(own);
+            }
+            runs.last = runs.last.max(seen.last);
+        }
+    }
+
     fn add_leases(&mut self, sample: &mut Sample) {
         let now = sample.taken_at;
         let is_whole = sample.leases.is_current()

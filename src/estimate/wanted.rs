@@ -13,8 +13,6 @@ const LONGEST_LULL_S: f64 = 86_400.0;
 
 #[derive(Default)]
 pub(crate) struct Wanted {
-    /// What has become of these waiting jobs.
-    pub followed_ids: Vec<String>,
     /// The leases between two samples, which might give a running job its usual time.
     pub glimpses: bool,
     /// Exact sums of the failed jobs, because a type's deaths may raise a warning.

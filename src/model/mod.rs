@@ -49,6 +49,7 @@ pub(crate) use roster::{
 };
 pub(crate) use samples::missed_read::{MissedRead, Subject};
 pub(crate) use samples::named_queues::{InAndOut, QueuePace, Served};
+pub(crate) use samples::trail::*;
 pub(crate) use samples::watched::{FailedFirst, Slowed, UnheardJob};
 pub(crate) use text_enum::text_enum;
 pub(crate) use values::age::as_age;

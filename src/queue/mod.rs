@@ -363,6 +363,18 @@ impl Queue {
         self.inner.library == other.inner.library
     }
 
+    /// It's the same in two processes of one version that have the same profile, and assume the same time zone.
+    pub(crate) fn hash_of_profile(&self) -> u64 {
+        let Inner { profile, completed, .. } = &*self.inner;
+        crate::text::fnv1a(&format!("{:?} {:?} {:?}", profile.form, profile.only_queue, completed.zone))
+    }
+
+    /// It's the same in two processes whose queues mean the same.
+    pub(crate) fn hash_of_sql(&self) -> u64 {
+        let meaning = serde_json::json!([self.inner.library, self.inner.profile.only_queue]);
+        crate::text::fnv1a(&meaning.to_string())
+    }
+
     /// Whether both read the same columns as the same times, so that what was seen of single jobs stays true.
     pub(crate) fn has_times_of(&self, other: &Self) -> bool {
         let (Some(a), Some(b)) = (self.profile().layout(), other.profile().layout()) else { return false };

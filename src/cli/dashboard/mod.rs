@@ -9,7 +9,7 @@ mod table_guide;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc as std_mpsc};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use tokio::sync::{mpsc, watch};
@@ -22,7 +22,7 @@ use super::shell_line::words_of;
 use super::signals::Signals;
 use super::watch::Waits;
 use super::worker_status::WorkerStatus;
-use super::{Connect, Failure, Options, Outcome, runtime};
+use super::{Connect, Failure, Options, Outcome, history, runtime};
 use crate::config;
 use crate::diagnosis::FleetView;
 use crate::model::MessageSink;
@@ -59,6 +59,9 @@ pub struct DashboardArgs {
     /// Show the payload as soon as you open a job. Without this, you press a key to see it.
     #[arg(long)]
     pub show_payloads: bool,
+    /// Don't start from the exporter's history.
+    #[arg(long)]
+    pub no_history: bool,
     /// Also write every event to this new file, as JSON lines without payloads.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["fleet", "each_database"])]
     pub record: Option<PathBuf>,
@@ -84,7 +87,7 @@ pub(super) fn load_options(
 
 pub(super) fn run(connect: &Connect, text: Option<String>, args: &DashboardArgs) -> Outcome {
     let start = Instant::now();
-    let options = load_options(connect, text, args)?;
+    let options = Options { uses_history: !args.no_history, ..load_options(connect, text, args)? };
     let sampler = options.watch_setup()?;
     let Prepared { setup, network } = prepare(&options, args, sampler)?;
     let mut screen = settings::screen_options(&options.config, &args.appearance, start);
@@ -181,7 +184,7 @@ pub(super) struct FleetTable<'a> {
 pub(super) fn show(
     mut setup: state::Setup,
     mut options: ScreenOptions,
-    opened: Opened,
+    mut opened: Opened,
     record: Option<&Path>,
     fleet: Option<FleetTable<'_>>,
 ) -> Result<Box<App>, Failure> {
@@ -205,13 +208,18 @@ pub(super) fn show(
         worker: worker.clone(),
         last_action: last_action.clone(),
     };
+    let resumed = opened.resume(&setup, options.start, &mut options.notes);
+    let ahead = if resumed.is_some() { history::SPAN } else { Duration::ZERO };
     network::thread("network").spawn(move || {
         opened.run(screen);
         let _ = done.send(());
     })?;
-    let mut app = Box::new(App::new(setup.clone()));
-    let source =
-        Source::Live(Box::new(Live { recorder, ..Live::new(setup, events, intents, options.start) }));
+    let mut app = Box::new(resumed.unwrap_or_else(|| App::new(setup.clone())));
+    let source = Source::Live(Box::new(Live {
+        recorder,
+        ahead,
+        ..Live::new(setup, events, intents, options.start)
+    }));
     // If the screen panics, the network thread must still shut down gracefully.
     let result = catch_unwind(AssertUnwindSafe(|| {
         Ok::<_, Failure>(runtime()?.block_on(event_loop::show_app(&mut app, source, options, views)))

@@ -13,6 +13,7 @@ use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts, recount};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use crate::cli::handler::{HandlerSource, JobHandler};
+use crate::cli::history::{Past, SPAN};
 use crate::cli::options::hints;
 use crate::cli::runtime::end_runtime;
 use crate::cli::screen::event_loop::SuspendRequest;
@@ -21,12 +22,13 @@ use crate::cli::worker_status::WorkerStatus;
 use crate::cli::{Failure, Options, runtime};
 use crate::config;
 use crate::demo::Demo;
-use crate::model::{Audited, Intent, Message, MessageSink};
+use crate::model::{Audited, Intent, Message, MessageSink, Now};
 use crate::operations::{LocalAudit, Operator, audit_path};
 use crate::postgres::end_on_tick;
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
 use crate::sampler::{self, Controls, EventBuffer, Runner};
+use crate::tui::state::{self, App};
 
 /// How long the network thread may take to shut down, unless its worker is still stopping.
 pub(in crate::cli) const NETWORK_END: Duration = Duration::from_secs(2);
@@ -80,6 +82,33 @@ impl Opened {
         let connected = runtime.block_on(Box::pin(connect(&network, waits, sink)));
         let runtime = Detached(Some(runtime));
         Ok(Self { events, network, connected: connected?, runtime })
+    }
+
+    /// A dashboard that has seen the exporter's history, if there is one. Its clock is [`SPAN`] ahead of the time since `start`.
+    pub(super) fn resume(
+        &mut self,
+        setup: &state::Setup,
+        start: Instant,
+        warnings: &mut Vec<String>,
+    ) -> Option<App> {
+        let sampler = &mut self.connected.watcher.sampler;
+        let mut found = Vec::new();
+        let past = self.runtime.0.as_ref()?.block_on(Box::pin(Past::find(
+            self.network.options.as_ref()?,
+            sampler,
+            &mut found,
+        )));
+        let replayed = past.and_then(|mut past| {
+            let replayed = past.replay(SPAN, start, None, || App::new(setup.clone()));
+            found.extend(past.damage());
+            replayed
+        });
+        warnings.extend(found.into_iter().next());
+        let mut replayed = replayed?;
+        let now = Now { mono: start.elapsed() + SPAN, wall: Utc::now() };
+        replayed.follower.mention_history(replayed.since, !replayed.estimators.is_empty(), now);
+        sampler.resume(replayed.estimators);
+        Some(replayed.follower)
     }
 
     /// Blocks until the screen has closed.

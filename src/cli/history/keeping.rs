@@ -9,7 +9,7 @@ use crate::cli::screen::event_loop::utc_offset_s;
 use crate::cli::{Options, print_err};
 use crate::model::{Message, MessageSink};
 use crate::recording::history::{Feed, Limits};
-use crate::sampler;
+use crate::sampler::{self, Sampler};
 use crate::text::clean;
 use crate::tui::state;
 
@@ -49,8 +49,14 @@ impl Keeping {
         Self(started.inspect_err(|error| warn(&error.to_string())).ok().map(Arc::new))
     }
 
-    pub(in crate::cli) fn beside(&self, sink: Arc<dyn MessageSink>) -> Arc<dyn MessageSink> {
+    /// A sink for this sampler, whose samples then have what a reader needs.
+    pub(in crate::cli) fn beside(
+        &self,
+        sampler: &mut Sampler,
+        sink: Arc<dyn MessageSink>,
+    ) -> Arc<dyn MessageSink> {
         let Some(feed) = self.0.clone() else { return sink };
+        sampler.leave_trails();
         Arc::new(move |event: Message| {
             feed.emit(event.clone());
             sink.emit(event);

@@ -3,5 +3,7 @@
 pub(super) mod command;
 mod folder;
 mod keeping;
+mod past;
 
 pub(super) use keeping::Keeping;
+pub(super) use past::{Follower, Past, SPAN};

@@ -114,7 +114,7 @@ pub(super) async fn show(
     if lookup.needs_verdict() {
         // The look may need its connection.
         drop(reader);
-        let Look { runner, state } = Box::pin(Look::in_full(&options, Waits::Never)).await?;
+        let Look { runner, state, .. } = Box::pin(Look::in_full(&options, Waits::Never)).await?;
         reader = runner.slow;
         lookup = Lookup::read(&mut reader, runner.sampler.queues(), wanted, with_payload).await;
         watch = Some(state.watch().clone());

@@ -26,13 +26,22 @@ pub(super) struct Options {
     pub text: Option<String>,
     /// The address of the LISTEN session, if the command line gives one.
     pub listen: Option<String>,
+    /// Whether a watch starts from the exporter's history.
+    pub uses_history: bool,
 }
 
 impl Options {
     pub(super) fn load(connect: &Connect, text: Option<String>) -> Result<Self, Failure> {
         let config = settings::load(connect)?;
         let target = settings::find_target(&config, connect, text.as_deref())?;
-        Ok(Self { connect: connect.clone(), config: Arc::new(config), target, text, listen: None })
+        Ok(Self {
+            connect: connect.clone(),
+            config: Arc::new(config),
+            target,
+            text,
+            listen: None,
+            uses_history: false,
+        })
     }
 
     /// For a command that writes. Fails if the target or the configuration file is read-only.

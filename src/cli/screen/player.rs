@@ -87,7 +87,7 @@ impl Player {
         start: Instant,
     ) -> Result<Self, Failure> {
         let events = AnyEvents(Box::new(events));
-        let playback = screenshot::playback(about, events, |setup| Setup {
+        let mut playback = screenshot::playback(about, events, |setup| Setup {
             // The tour isn't read-only, because it shows the popup for terminating a session.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),
             faults: Vec::new(),
@@ -96,6 +96,7 @@ impl Player {
             worker: WorkerSetup::Unavailable { how: NO_SERVER.to_owned() },
             ..setup
         })?;
+        playback.end = end;
         let since = (start.elapsed(), playback.begin());
         let end = end.max(playback.begin());
         Ok(Self { playback, end, start, since, speed: REAL_TIME, paused: false, steps, step: None })

@@ -29,6 +29,8 @@ pub(in crate::cli) struct Live {
     pub intents: mpsc::Sender<Intent>,
     /// Zero of the monotonic clock.
     pub start: Instant,
+    /// The clock begins with this time, to leave room for a past.
+    pub ahead: Duration,
     /// The machine's total time in system sleep, as of `start`.
     pub asleep: Duration,
     pub recorder: Option<Recorder>,
@@ -43,7 +45,16 @@ impl Live {
         intents: mpsc::Sender<Intent>,
         start: Instant,
     ) -> Self {
-        Self { setup, events, intents, start, asleep: time_asleep(), recorder: None, dropped: 0 }
+        Self {
+            setup,
+            events,
+            intents,
+            start,
+            ahead: Duration::ZERO,
+            asleep: time_asleep(),
+            recorder: None,
+            dropped: 0,
+        }
     }
 }
 
@@ -60,7 +71,7 @@ impl Source {
         match self {
             Self::Live(live) => {
                 // Whole milliseconds, as in a recording, so that a replay shows the same screens.
-                let time = live.start.elapsed() + time_asleep().saturating_sub(live.asleep);
+                let time = live.ahead + live.start.elapsed() + time_asleep().saturating_sub(live.asleep);
                 let ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
                 Now { mono: Duration::from_millis(ms), wall: Utc::now() }
             }

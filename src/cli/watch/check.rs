@@ -34,12 +34,17 @@ pub struct CheckArgs {
     /// Report UNKNOWN if the server doesn't answer within this time.
     #[arg(long, short = 't', value_name = "TIME", value_parser = parse_time, default_value = "10s")]
     pub timeout: Duration,
+    /// Don't start from the exporter's history.
+    #[arg(long)]
+    pub no_history: bool,
     #[command(flatten)]
     pub fleet: FleetArgs,
 }
 
 /// Share of the time after connecting that samples may use. The rest is for judging them.
 const SHARE_FOR_RATES: f64 = 0.95;
+/// Share of the time after which a history is no longer replayed.
+const SHARE_FOR_HISTORY: f64 = 0.5;
 /// Share of the time for reading a table by its pages.
 const SHARE_FOR_PAGES: f64 = 0.25;
 
@@ -73,7 +78,8 @@ async fn check_queues(
 ) -> Result<(Level, String), Failure> {
     let began = Instant::now();
     let deadline = began.checked_add(args.timeout);
-    let options = Options::load(connect, args.conninfo.clone())?;
+    let options =
+        Options { uses_history: !args.no_history, ..Options::load(connect, args.conninfo.clone())? };
     let mut setup = options.watch_setup()?;
     raise_cap(&mut setup.sampling, args);
     setup.sampling.longest_sweep = Some(args.timeout.mul_f64(SHARE_FOR_PAGES));
@@ -86,7 +92,9 @@ async fn check_queues(
     let mut unread = sampler.server().describe_unread();
     let of_found = State::quiet(options.settings());
     let found = FoundTables::beside(&sampler, &options, of_found.clone());
-    let mut look = Look::new(sampler, State::quiet(options.settings()));
+    let state = State::quiet(options.settings());
+    let replayed_by = began.checked_add(args.timeout.mul_f64(SHARE_FOR_HISTORY));
+    let mut look = Look::resumed(&options, sampler, state, Depth::Findings, replayed_by).await;
     let rest = Box::pin(look.until_known(Depth::Findings, deadline));
     let left =
         || deadline.map_or(args.timeout, |deadline| deadline.saturating_duration_since(Instant::now()));

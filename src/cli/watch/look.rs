@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::resume::resume;
 use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::{Connect, Failure, Options, first_contact};
@@ -26,11 +27,25 @@ const MAX_FAILED_PASSES: u32 = 3;
 pub(in crate::cli) struct Look {
     pub runner: Runner,
     pub state: Arc<State>,
+    /// Whether every queue goes on from a history.
+    has_past: bool,
 }
 
 impl Look {
     pub(super) fn new(sampler: Sampler, state: Arc<State>) -> Self {
-        Self { runner: Runner::start(sampler, state.clone()), state }
+        Self { runner: Runner::start(sampler, state.clone()), state, has_past: false }
+    }
+
+    /// Starts from the history, if the options allow that and it's replayed by `deadline`.
+    pub(super) async fn resumed(
+        options: &Options,
+        mut sampler: Sampler,
+        state: Arc<State>,
+        depth: Depth,
+        deadline: Option<Instant>,
+    ) -> Self {
+        let has_past = Box::pin(resume(options, &mut sampler, &state, depth, deadline)).await;
+        Self { has_past, ..Self::new(sampler, state) }
     }
 
     /// Connects, and reads all figures. Falls back on guessed tables.
@@ -51,7 +66,8 @@ impl Look {
     }
 
     async fn read_all(options: &Options, sampler: Sampler) -> Result<Self, Failure> {
-        let mut look = Self::new(sampler, State::logging(options.settings()));
+        let mut look =
+            Self::resumed(options, sampler, State::logging(options.settings()), Depth::All, None).await;
         look.until_known(Depth::All, None).await?;
         Ok(look)
     }
@@ -99,7 +115,9 @@ impl Look {
         let is_enough = |progress: Progress| {
             let is_late =
                 deadline.is_some_and(|at| Instant::now() + progress.next_takes.mul_f64(1.5) >= at);
-            is_late && progress.passes > 1 || knows_enough(&self.state.watch(), depth, progress)
+            let has_rates = progress.passes > 1;
+            has_rates && (is_late || self.has_past && !awaits_counts(&self.state.watch()))
+                || knows_enough(&self.state.watch(), depth, progress)
         };
         self.runner.look(depth, is_enough).await?;
         self.check_zones(deadline).await
@@ -160,9 +178,11 @@ fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
 
 /// Whether it's too early to call a queue healthy or stopped, or another count may succeed.
 fn awaits_answers(watch: &Watch) -> bool {
-    watch
-        .newest()
-        .any(|sample| sample.counts.has_just_timed_out() || watch.assessment(sample).needs_longer_look)
+    awaits_counts(watch) || watch.newest().any(|sample| watch.assessment(sample).needs_longer_look)
+}
+
+fn awaits_counts(watch: &Watch) -> bool {
+    watch.newest().any(|sample| sample.counts.has_just_timed_out())
 }
 
 /// Whether no job waits or runs, and the notification queue is empty.

@@ -131,9 +131,10 @@ pub(in crate::cli) async fn run(connect: &Connect, args: MetricsArgs) -> Outcome
     let sample = async || {
         let started =
             Start { waits: Waits::Always, guesses: Guesses::Never }.connect(connect, setup.clone()).await?;
-        let sampler = prefer_table(started.sampler).await;
+        let mut sampler = prefer_table(started.sampler).await;
+        let sink = history.beside(&mut sampler, state.known.clone());
         let found = FoundTables::beside(&sampler, &options, state.found.clone());
-        let known = Runner::start(sampler, history.beside(state.known.clone())).run_unsteered();
+        let known = Runner::start(sampler, sink).run_unsteered();
         match found {
             Some(found) => tokio::select! {
                 () = known => {}

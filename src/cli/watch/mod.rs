@@ -4,6 +4,7 @@ pub(super) mod check;
 mod found_tables;
 mod look;
 pub(super) mod metrics;
+mod resume;
 mod start;
 mod state;
 pub(super) mod status;

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
-use crate::cli::print_err;
+use crate::cli::{history, print_err};
 use crate::config::Settings;
 use crate::diagnosis::Watch;
 use crate::model::{ErrorDetails, Link, Message, MessageSink, Sample};
 
 pub(in crate::cli) struct State {
     watch: Mutex<Watch>,
-    start: Instant,
+    pub(super) start: Instant,
     /// Whether notes and lost connections go to standard error.
     logs: bool,
     /// The reason that was last logged for the current outage.
@@ -53,8 +53,9 @@ impl State {
         }
     }
 
+    /// It leaves room for a past.
     pub(super) fn mono(&self) -> Duration {
-        self.start.elapsed()
+        self.start.elapsed() + history::SPAN
     }
 }
 

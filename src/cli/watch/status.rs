@@ -45,6 +45,9 @@ pub struct StatusArgs {
         default_value_if("each_database", "true", "10s")
     )]
     pub interval: Duration,
+    /// Don't start from the exporter's history.
+    #[arg(long)]
+    pub no_history: bool,
     #[command(flatten)]
     pub fleet: FleetArgs,
 }
@@ -54,6 +57,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: StatusArgs) -> Outcome 
     if args.fleet.is_given() {
         return print_fleet(&options, &args).await;
     }
+    options.uses_history = !args.no_history;
     let sampling = &mut options.settings_mut().sampling;
     sampling.interval = args.interval;
     sampling.slow_interval = sampling.slow_interval.max(args.interval);

@@ -139,6 +139,8 @@ pub struct Heard {
 #[derive(Clone, Debug, Default)]
 pub struct Series {
     points: VecDeque<Point>,
+    /// Those before a gap in a history. Nothing is concluded from them.
+    earlier: VecDeque<Point>,
     running: RunningJobs,
     pub(in crate::diagnosis) chain: ChainWatch,
     /// The rates of the newest sample that are averages already, because they come from the table's record.
@@ -157,6 +159,11 @@ pub(crate) struct Column {
 }
 
 impl Series {
+    pub(in crate::diagnosis) fn only_for_charts(mut self) -> Self {
+        self.earlier.append(&mut self.points);
+        Self { earlier: self.earlier, ..Self::default() }
+    }
+
     pub(crate) fn set_past(&mut self, past: Reading<Rebuilt>, at: Duration) {
         self.past = Some((Arc::new(past), at));
         self.doubt_rebuilt_backlog();
@@ -210,7 +217,8 @@ impl Series {
             let length = Some(known.count() as f64 * Stretch::SECONDS).filter(|length| *length > 0.0)?;
             Some(length + now.as_secs_f64() - at.as_secs_f64())
         });
-        self.length(now).as_secs_f64().max(past.unwrap_or(0.0))
+        let sampled = self.earlier.front().map_or(self.length(now), |first| now.saturating_sub(first.at));
+        sampled.as_secs_f64().max(past.unwrap_or(0.0))
     }
 
     /// [`Series::columns`], with the time before the first sample filled from the table.
@@ -221,7 +229,8 @@ impl Series {
         width: Duration,
         now: Duration,
     ) -> Vec<Column> {
-        let first = self.points.front().map_or(now, |first| first.at).as_secs_f64();
+        let first =
+            self.earlier.front().or(self.points.front()).map_or(now, |first| first.at).as_secs_f64();
         let width_s = width.as_secs_f64().max(0.001);
         let newest = (now.as_secs_f64() / width_s).floor();
         let column = |(at, value): (usize, Option<f64>)| {
@@ -323,6 +332,7 @@ impl Series {
 
     pub fn forget_after(&mut self, at: Duration) {
         self.points.retain(|p| p.at <= at);
+        self.earlier.retain(|p| p.at <= at);
         self.done_rate = None;
         self.failure_rate = None;
     }
@@ -341,8 +351,10 @@ impl Series {
         let column = |ago: usize| {
             let from = width
                 * u32::try_from((now.as_nanos() / width.as_nanos()).checked_sub(ago as u128)?).ok()?;
-            let first = self.points.partition_point(|p| p.at < from);
-            let points = self.points.range(first..).take_while(|p| p.at < from + width);
+            let is_earlier = self.points.front().is_none_or(|first| first.at >= from + width);
+            let all = if is_earlier { &self.earlier } else { &self.points };
+            let first = all.partition_point(|p| p.at < from);
+            let points = all.range(first..).take_while(|p| p.at < from + width);
             let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
             if !known.is_empty() {
                 let largest = known.iter().copied().fold(f64::MIN, f64::max);
@@ -350,8 +362,8 @@ impl Series {
                     matches!(curve, Curve::OldestReady | Curve::Ready | Curve::Held | Curve::NotifyQueue);
                 return if is_bad { Some(largest) } else { mean(&known) };
             }
-            let before = self.points.get(first.checked_sub(1)?)?;
-            let next = self.points.get(first).map_or(Duration::MAX, |next| next.at);
+            let before = all.get(first.checked_sub(1)?)?;
+            let next = all.get(first).map_or(Duration::MAX, |next| next.at);
             before.values[curve as usize].filter(|_| next.min(before.at + before.lasts) > from)
         };
         (0..columns).rev().map(column).collect()

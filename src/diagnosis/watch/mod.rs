@@ -168,6 +168,18 @@ impl<V: Default> Watch<V> {
         }
     }
 
+    /// The samples of a history end here. Only the verdicts of these queues go on, with the next sample.
+    pub(crate) fn end_history(&mut self, fresh: &HashSet<String>) {
+        self.listen = ListenState::Connecting;
+        if self.server.is_some() {
+            self.link = LinkState::Up;
+        }
+        for queue in &mut self.queues {
+            let is_fresh = fresh.contains(&queue.name);
+            queue.end_history(is_fresh);
+        }
+    }
+
     /// Lets the samples age. That fires the alert for missing samples, the only one that doesn't need a new sample.
     pub(crate) fn pass_time(&mut self, mono: Duration) -> Vec<Missed> {
         self.now = mono;

@@ -48,6 +48,8 @@ pub struct QueueWatch<V = ()> {
     pub(crate) reconnects: Reconnects,
     /// All wake-ups on its channels until the newest sample.
     wakeups: u64,
+    /// The last sample of a history, until there's a newer one. No verdict rests on it.
+    inherited: Option<Arc<Sample>>,
     memo: Memo,
     assessment: KeptAssessment,
     view: V,
@@ -74,6 +76,21 @@ impl<V: Default> QueueWatch<V> {
 
     pub(crate) fn newest(&self) -> Option<&Sample> {
         self.sample.as_ref().map(|(sample, _)| sample.as_ref())
+    }
+
+    /// What the next sample is compared with.
+    pub(crate) fn before_next(&self) -> Option<Arc<Sample>> {
+        self.sample.as_ref().map(|(sample, _)| sample).or(self.inherited.as_ref()).cloned()
+    }
+
+    pub(super) fn end_history(&mut self, is_fresh: bool) {
+        self.inherited = self.before_next();
+        (self.sample, self.backlog) = (None, None);
+        if !is_fresh {
+            let Self { name, series, channels, wakeups, view, .. } = std::mem::take(self);
+            *self =
+                Self { name, series: series.only_for_charts(), channels, wakeups, view, ..Self::default() };
+        }
     }
 
     pub(super) fn arrived(&self) -> Option<Duration> {
@@ -108,8 +125,10 @@ impl<V: Default> QueueWatch<V> {
         rules: &Rules,
         mono: Duration,
     ) -> Vec<Change> {
-        self.totals.add_sample(&sample, self.newest().map(|before| before.taken_at));
-        self.reconnects.add_sample(&sample, self.sample.as_ref().map(|(before, _)| before.as_ref()), mono);
+        let before = self.before_next();
+        self.inherited = None;
+        self.totals.add_sample(&sample, before.as_ref().map(|before| before.taken_at));
+        self.reconnects.add_sample(&sample, before.as_deref(), mono);
         self.series.push(&sample, heard, mono);
         self.follow_workers(&sample);
         let memo = self.memo.clone();

@@ -148,6 +148,10 @@ impl ClientMemory {
         }
     }
 
+    pub(super) fn resume(&mut self, sample: &Sample) {
+        self.working.resume(sample);
+    }
+
     /// Returns whether the queue needs such a count.
     pub(super) fn count_sessions(
         &mut self,

@@ -23,6 +23,12 @@ pub(super) struct WorkingClients {
 }
 
 impl WorkingClients {
+    /// An earlier watcher's clients stay on the list, although a COMMIT hides their claims from the first read.
+    pub(super) fn resume(&mut self, sample: &Sample) {
+        self.known =
+            sample.clients.working.iter().map(|client| (client.worker.clone(), sample.taken_at)).collect();
+    }
+
     pub(super) fn update(&mut self, queue: &Queue, server: &ServerSessions, sample: &mut Sample) {
         let (now, sign) = (sample.taken_at, Sign::of(queue).text);
         self.known.retain(|_, at| now - *at < KEEP_FOR);

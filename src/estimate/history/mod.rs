@@ -20,6 +20,7 @@
 //! | `surge` | the other failures, against the jobs that were seen to go |
 //! | `seen_successes`, `total_failure` | the failures beside which watching has shown no success |
 //! | `failing_again` | the few jobs of a type that fail again and again |
+//! | `inherited` | what an earlier watcher knew, and the table has forgotten |
 //! | `hour` | the last hour, from one deeper read when a dashboard opens |
 //!
 //! A watch leaves out the attempts that releases have ended (`releases`).
@@ -30,6 +31,7 @@ mod failing_since;
 mod held_failures;
 mod hour;
 mod in_a_row;
+mod inherited;
 mod jobs;
 mod recent;
 mod seen_successes;

@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
+use super::inherited::Inherited;
 use super::seen_successes::SeenSuccesses;
 use super::surge::weigh_surges;
 use super::total_failure::TotalFailures;
@@ -9,7 +10,7 @@ use super::{History, NEWEST, time};
 use crate::estimate::account::{RecordedRate, Vanished};
 use crate::estimate::runs::EndedRun;
 use crate::estimate::times::seconds_before;
-use crate::model::{Attempts, ByType, FailedFirst, LastJobs, Reading, Sample, Served, Trouble};
+use crate::model::{Attempts, ByType, FailedFirst, LastJobs, Reading, Sample, Served, Trail, Trouble};
 use crate::queue::{End, Ends, EndsOfType, timings};
 
 #[derive(Default)]
@@ -29,6 +30,10 @@ pub(in crate::estimate) struct Sums {
     last_jobs: Reading<LastJobs>,
     seen: SeenSuccesses,
     total_failures: TotalFailures,
+    /// Until the first read.
+    inherited: Option<Inherited>,
+    /// The time of the read that the last trail had.
+    told_until: Option<f64>,
 }
 
 impl Sums {
@@ -47,6 +52,9 @@ impl Sums {
                     Some(known) => known.with(read),
                     None => History::new(read),
                 };
+                if let Some(inherited) = self.inherited.take() {
+                    inherited.add_to(&mut history);
+                }
                 history.unbroken_from = history.find_unbroken_ids(last_id);
                 let jobs: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
                 let attempts = history.attempts(&jobs);
@@ -92,6 +100,30 @@ impl Sums {
                 self.attempts = Reading::unknown(why);
             }
         }
+    }
+
+    pub(in crate::estimate) fn leave_trail(&mut self, trail: &mut Trail) {
+        self.total_failures.leave_trail(trail);
+        if let Some(history) = &self.history {
+            history.leave_trail(trail, self.told_until.replace(history.ends.now));
+        }
+    }
+
+    pub(in crate::estimate) fn resume(
+        &mut self,
+        sample: &Sample,
+        trail: &Trail,
+        vanished: &Vanished,
+        runs: Vec<EndedRun>,
+    ) {
+        let inherited = self.inherited.get_or_insert_default();
+        inherited.follow(sample, trail);
+        if sample.activity.attempts.current().is_some_and(|attempts| attempts.has_successes) {
+            self.seen = SeenSuccesses::default();
+        } else if !sample.activity.attempts.is_unread() {
+            self.seen.add(sample, &[inherited.failed_jobs()], runs, vanished.just_succeeded());
+        }
+        self.total_failures.resume(trail);
     }
 
     /// Its age at the last read.

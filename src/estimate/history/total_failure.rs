@@ -25,7 +25,9 @@ use crate::estimate::times::{from_epoch_s, seconds_between};
 use crate::model::constants::{
     BROKEN_SHARE, FAR_QUICKER, FEW_FAILED, LAST_JOBS, SHARE_MARGIN, STOPPED_AFTER_S,
 };
-use crate::model::{FailedJobs, JobShare, LastJobs, OnFailure, Sample, Served};
+use crate::model::{
+    FailedJobs, FailureEvidence, JobShare, LastJobs, OnFailure, Sample, Served, TotalFailure, Trail,
+};
 use crate::queue::{EndsOfType, LISTED_JOBS};
 
 /// The time before the failures that they're compared with.
@@ -72,16 +74,9 @@ enum Subject {
     Type(String),
 }
 
-#[derive(Clone, Copy, PartialEq)]
-enum Evidence {
-    Ids,
-    SeenRuns,
-    ReplacedRows,
-}
-
 #[derive(Clone, Copy)]
 struct Proven {
-    by: Evidence,
+    by: FailureEvidence,
     /// The first of the failures.
     since: DateTime<Utc>,
     /// Failed jobs per second at that moment.
@@ -114,6 +109,25 @@ struct Window {
 impl TotalFailures {
     pub(super) fn forget(&mut self) {
         self.proven.clear();
+    }
+
+    pub(super) fn leave_trail(&self, trail: &mut Trail) {
+        for (subject, &Proven { by, since, rate }) in &self.proven {
+            let (job_type, named_queue) = match subject.clone() {
+                Subject::Table => (None, None),
+                Subject::NamedQueue(name) => (None, Some(name)),
+                Subject::Type(name) => (Some(name), None),
+            };
+            trail.total_failures.push(TotalFailure { job_type, named_queue, by, since, rate });
+        }
+    }
+
+    pub(super) fn resume(&mut self, trail: &Trail) {
+        self.proven.clear();
+        for TotalFailure { job_type, named_queue, by, since, rate } in trail.total_failures.clone() {
+            let subject = job_type.map(Subject::Type).or(named_queue.map(Subject::NamedQueue));
+            self.proven.insert(subject.unwrap_or(Subject::Table), Proven { by, since, rate });
+        }
     }
 
     /// Gives the failures a share, where it's proven that all jobs fail. `last` was read at `read_at`.
@@ -241,14 +255,14 @@ impl Case {
         let mut since = self.start(window, success);
         let is_replaced = sample.ways.on_failure() == OnFailure::Replaces;
         let by = match subject {
-            _ if do_ids_explain(window, seen, BROKEN_SHARE) == Some(true) => Evidence::Ids,
+            _ if do_ids_explain(window, seen, BROKEN_SHARE) == Some(true) => FailureEvidence::Ids,
             Subject::Table if is_replaced && fails_as_often_as_rows_left(window, since, seen) => {
-                Evidence::ReplacedRows
+                FailureEvidence::ReplacedRows
             }
             Subject::Type(name) => {
                 since = self.start(window, last_run(SeenRun::may_be_success));
                 self.fails_as_often_as_seen(window, since, seen.has_runs_since(name)?)
-                    .then_some(Evidence::SeenRuns)?
+                    .then_some(FailureEvidence::SeenRuns)?
             }
             _ => return None,
         };
@@ -302,9 +316,11 @@ impl Case {
         are_retries_cut
             || by_ids == Some(true)
             || match proven.by {
-                Evidence::Ids => by_ids.is_none(),
-                Evidence::SeenRuns => keeps_pace && are_few(SeenRun::may_be_success),
-                Evidence::ReplacedRows => keeps_pace && may_all_be_retries(window, seen) != Some(false),
+                FailureEvidence::Ids => by_ids.is_none(),
+                FailureEvidence::SeenRuns => keeps_pace && are_few(SeenRun::may_be_success),
+                FailureEvidence::ReplacedRows => {
+                    keeps_pace && may_all_be_retries(window, seen) != Some(false)
+                }
             }
     }
 }

@@ -114,6 +114,21 @@ impl NamedQueues {
         if has_several { paces } else { Vec::new() }
     }
 
+    /// Goes through an earlier watcher's sample without its ends, and then takes what that one has concluded.
+    pub(super) fn resume(&mut self, sample: &Sample, context: Context<'_>) {
+        self.update(sample, context);
+        for pace in &sample.activity.named_queues {
+            self.had_several_at = Some(sample.taken_at);
+            let Some(watched) = self.watched.get_mut(&pace.name) else { continue };
+            let is_seen = pace.proof != Proof::NotRuledOut;
+            watched.last_sign = is_seen.then_some(LastWork { at: pace.last_work, proof: pace.proof });
+            watched.since = watched.since.min(pace.last_work);
+            watched.late_since =
+                watched.late_since.map(|since| pace.late_since.unwrap_or(since).min(since));
+            watched.served_after = pace.served_after;
+        }
+    }
+
     fn note_names<'a>(&mut self, names: impl Iterator<Item = &'a str>, now: DateTime<Utc>) {
         for name in names {
             match &self.last_name {

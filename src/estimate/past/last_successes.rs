@@ -39,6 +39,12 @@ fn before(at: DateTime<Utc>, seconds: f64) -> DateTime<Utc> {
 }
 
 impl LastSuccesses {
+    pub(super) fn resume(&mut self, sample: &Sample) {
+        self.known.clone_from(&sample.activity.successes);
+        self.known_until = self.known.known_since.and(recorded_or_watched_until(sample));
+        self.read_at = sample.activity.attempts.at();
+    }
+
     /// In this pass, a job may have left the table unseen.
     pub(super) fn note_blind_pass(&mut self, at: DateTime<Utc>) {
         self.known.unwatched = Some(at);

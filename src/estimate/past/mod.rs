@@ -96,6 +96,10 @@ impl Remembered {
         }
     }
 
+    pub(super) fn resume(&mut self, sample: &Sample) {
+        self.successes.resume(sample);
+    }
+
     pub(super) fn note_release(&mut self, at: Option<DateTime<Utc>>) {
         self.successes.released_at = at;
     }

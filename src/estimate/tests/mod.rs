@@ -13,6 +13,7 @@ mod outages;
 mod pairs;
 mod reads;
 mod restarts;
+mod resumed;
 mod shared_table;
 mod steadiness;
 mod story;

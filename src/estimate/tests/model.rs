@@ -33,10 +33,11 @@ pub(super) struct Watcher {
     pub(super) drains: bool,
     /// When the workers' only session began, if they keep one.
     pub(super) session_began: Option<i64>,
+    pub(super) keeps_history: bool,
     limits: Vec<Limits>,
     ends_read_at: Option<i64>,
     failed_at_last_read: u64,
-    estimator: Estimator,
+    pub(super) estimator: Estimator,
     watch: Watch,
 }
 
@@ -49,6 +50,7 @@ impl Watcher {
             outages: Outages::default(),
             drains: false,
             session_began: None,
+            keeps_history: false,
             limits: Vec::new(),
             ends_read_at: None,
             failed_at_last_read: 0,
@@ -60,6 +62,32 @@ impl Watcher {
     /// `text` is a configuration file.
     pub(super) fn with_limits(text: &str) -> Self {
         Self { limits: Settings::parse(text, "pgwake.toml").unwrap().limits, ..Self::new() }
+    }
+
+    pub(super) fn resume<'a>(&mut self, history: impl Iterator<Item = &'a Sample>) {
+        for sample in history {
+            self.estimator.resume(sample, sample.trail.as_ref().unwrap(), &Thresholds::default());
+            self.watch.observe(sample, None);
+        }
+        self.watch.end_history(&["jobs".to_owned()].into());
+    }
+
+    pub(super) fn firing(&self) -> std::collections::BTreeSet<&'static str> {
+        self.watch
+            .alerts("jobs")
+            .filter(|(_, state)| state.phase.is_firing())
+            .map(|(alert, _)| alert.name)
+            .collect()
+    }
+
+    /// Whether the newest sample has this finding.
+    pub(super) fn is_bad(&self, name: &str) -> bool {
+        let assessment = self.assessment();
+        let is_it = |finding: &&crate::diagnosis::Finding| finding.name == name;
+        FINDINGS
+            .iter()
+            .find(is_it)
+            .is_some_and(|it| assessment.verdicts.of(it).verdict == crate::diagnosis::Verdict::Bad)
     }
 
     pub(super) fn look(&mut self, world: &World) -> Diagnosis {
@@ -75,8 +103,8 @@ impl Watcher {
         read.server.has_all_backends = true;
         let is_line_read =
             [Read::Waiting, Read::FirstJobs].iter().all(|read| self.outages.miss(*read, now).is_none());
-        let followed_ids = self.estimator.wanted().map(|wanted| wanted.followed_ids.clone());
-        read.first_jobs = is_line_read.then(|| world.first_jobs(followed_ids.unwrap_or_default()));
+        read.origin = self.keeps_history.then(Default::default);
+        read.first_jobs = is_line_read.then(|| world.first_jobs(self.estimator.followed_ids()));
         read.periodic.inflow = Reading::exact(world.inflow(), at(now));
         read.ways.limits = self.limits.clone();
         read.ways.is_foreign = true;

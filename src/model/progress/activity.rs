@@ -83,7 +83,7 @@ pub struct Activity {
 }
 
 /// The jobs that came and went between two samples.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Turnover {
     pub(crate) seconds: f64,
     /// New rows, which may be retries.

@@ -7,5 +7,6 @@ pub(super) mod missed_read;
 pub(super) mod named_queues;
 pub(super) mod sample;
 pub(super) mod survey;
+pub(super) mod trail;
 pub(super) mod watched;
 pub(super) mod ways;

@@ -236,6 +236,9 @@ pub struct Sample {
     /// `None` if every state was counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub survey: Option<Surveyed>,
+    /// Only from an exporter that keeps a history.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trail: Option<Box<crate::model::Trail>>,
 }
 
 impl Sample {

@@ -18,7 +18,7 @@ const MOST_UNPACKED: u64 = 256 << 20;
 pub struct Part {
     path: PathBuf,
     /// Without the compression, up to the last whole line.
-    bytes: usize,
+    pub bytes: usize,
     /// The setup of the exporter.
     pub about: Value,
     pub first: LineTime,

@@ -1,9 +1,11 @@
 //! Runs the fast pass in a loop on a read-only session, and reconnects when the session is lost.
 
+use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use chrono::{DateTime, Utc};
 use tokio::join;
 use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
@@ -11,12 +13,14 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::attention::{Attention, Shown};
 use super::looking_back::{AuditWatch, read_last_hour};
 use super::passes::{BEFORE_RECOUNT, Batch, Passes};
+use crate::estimate::Estimator;
 use crate::model::{
-    Audited, Cost, ErrorDetails, LastHour, Link, Message, MessageSink, Note, Sample, Server, Trouble,
+    Audited, Cost, ErrorDetails, LastHour, Limits, Link, Message, MessageSink, Note, Origin, Sample,
+    Server, Trouble,
 };
 use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
 use crate::queue::profile::Profile;
-use crate::queue::{self, BATCH, CatalogStamp, Queue, QueueError};
+use crate::queue::{self, BATCH, CatalogStamp, HistoryPoint, HistoryWatch, Queue, QueueError};
 use crate::sampler::catalog::channel_watch::ChannelWatch;
 use crate::sampler::catalog::known::Known;
 use crate::sampler::catalog::new_guesses::NewGuesses;
@@ -204,6 +208,36 @@ impl Sampler {
     /// From now on, passes go on through the finished jobs until they have read them all.
     pub(crate) fn read_whole_past(&mut self) {
         self.needs.whole_past = true;
+    }
+
+    /// From now on, samples have what a reader of the history needs.
+    pub(crate) fn leave_trails(&mut self) {
+        self.needs.trail = true;
+    }
+
+    /// The server's clock, and each queue's origin by its name. `None` if the server doesn't answer.
+    pub(crate) async fn read_origins(&self) -> Option<(DateTime<Utc>, HashMap<String, Origin>)> {
+        let (session, queues) = (&self.open.session, self.queues());
+        let (point, now) = join!(HistoryPoint::read(session, queues, true), queue::server_now(session));
+        let mut watch = HistoryWatch::default();
+        watch.update(point, queues);
+        Some((
+            now.ok()?,
+            queues.iter().map(|queue| (queue.name().to_owned(), watch.origin_of(queue))).collect(),
+        ))
+    }
+
+    pub(crate) fn limits_of(&self, queue: &str) -> Vec<Limits> {
+        let mut all = for_queues(&self.setup.limits, self.queues());
+        all.retain(|own| own.is_for_queue(queue));
+        all
+    }
+
+    /// The first pass goes on from these estimators, which are listed by their queues' names.
+    pub(crate) fn resume(&mut self, estimators: HashMap<String, Estimator>) {
+        for (name, estimator) in estimators {
+            self.passes.memories.entry(name).or_default().estimator = estimator;
+        }
     }
 
     /// For the first queue whose finished jobs are still being read.

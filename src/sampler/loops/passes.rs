@@ -110,6 +110,7 @@ impl Passes {
         Box::pin(read_second_round(site, &queues, &mut self.memories, &mut all)).await;
         for (read, queue) in all.iter_mut().zip(&queues) {
             read.pass = self.number;
+            read.origin = site.audience.needs().trail.then(|| self.rewinds.watch.origin_of(queue));
             read.before_outage = self.before_outage;
             if !read.server.is_standby {
                 read.claims = Some(self.rewinds.clients.recent_claims(queue));

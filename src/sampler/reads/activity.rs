@@ -24,6 +24,7 @@ pub(super) struct Target<'a> {
     pub queue: &'a Queue,
     /// `None` in its first pass.
     pub wanted: Option<&'a Wanted>,
+    pub followed_ids: &'a [String],
     pub is_calm: bool,
 }
 
@@ -104,7 +105,7 @@ impl ActivityReader {
         let (periodic, mut first_jobs) =
             (std::mem::take(&mut self.periodic), std::mem::take(&mut self.first_jobs));
         first_jobs.begin_pass();
-        let ids = target.wanted.map_or(&[][..], |wanted| &wanted.followed_ids);
+        let ids = target.followed_ids;
         let asking = asking(site, queue, found);
         let of_table = async {
             if is_due {

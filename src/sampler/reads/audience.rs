@@ -33,6 +33,8 @@ pub(in crate::sampler) struct Needs {
     pub newest_job: bool,
     /// All finished jobs.
     pub whole_past: bool,
+    /// What a reader of the history needs to go on from a sample.
+    pub trail: bool,
 }
 
 impl Audience {

@@ -26,7 +26,7 @@ const MAX_LOCK_CHECKS: i64 = 1000;
 /// Follows the server, its clients and the history of its tables from pass to pass.
 #[derive(Default)]
 pub(in crate::sampler) struct Rewinds {
-    watch: HistoryWatch,
+    pub watch: HistoryWatch,
     /// Changes that haven't become events yet.
     pub(in crate::sampler) notes: Vec<String>,
     pub(in crate::sampler) clients: ClientWatch,

@@ -33,9 +33,11 @@ pub(in crate::sampler) async fn read_second_round(
     let mut readers =
         Vec::from_iter(memories.iter_mut().map(|memory| std::mem::take(&mut memory.activity)));
     let mut targets = Vec::new();
-    for (queue, memory) in queues.iter().zip(&memories) {
+    let followed = Vec::from_iter(memories.iter().map(|memory| memory.estimator.followed_ids()));
+    for ((queue, memory), followed_ids) in queues.iter().zip(&memories).zip(&followed) {
         targets.push(Target {
             queue,
+            followed_ids,
             wanted: memory.estimator.wanted(),
             is_calm: memory.calm.ease() > Ease::None,
         });

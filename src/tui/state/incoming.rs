@@ -68,7 +68,7 @@ fn log_alerts(app: &mut App, name: &str, changes: &[Change], now: Now) -> Option
 /// Gives a sample to the watch, and logs what has changed. A new alert also rings the bell if configured.
 pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option<Intent> {
     let queue = app.world.queue_or_insert(&sample.queue);
-    let before = queue.sample.as_ref().map(|(before, _)| before.clone());
+    let before = queue.before_next();
     let restarts = queue.reconnects.restarts;
 
     queue.seen_states.note(sample);
@@ -92,6 +92,8 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     {
         app.world.log.add_server_change("the server restarted", now);
     }
-    app.past.keep_sample(&app.world, sample, now);
+    if !app.is_catching_up || app.past.history(&sample.queue).is_none_or(|past| past.would_last(now.mono)) {
+        app.past.keep_sample(&app.world, sample, now);
+    }
     alarm
 }

@@ -213,6 +213,8 @@ pub struct App {
     board: Board,
     /// Whether going back from the Overview leads to the table of all queues.
     came_from_board: bool,
+    /// Whether the event is one of many that nobody sees on the way.
+    is_catching_up: bool,
     quit: bool,
     /// The dashboard ends, and the table of its fleet returns.
     goes_back: bool,

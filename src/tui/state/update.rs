@@ -126,7 +126,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     Vec::new()
 }
 
-fn on_event(app: &mut App, event: Message, now: Now) -> Vec<Intent> {
+pub(super) fn on_event(app: &mut App, event: Message, now: Now) -> Vec<Intent> {
     if app.world.is_about_gone_queue(&event) {
         return Vec::new();
     }

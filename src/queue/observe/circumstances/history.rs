@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::Trouble;
+use crate::model::{Origin, Trouble};
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
 
@@ -20,7 +20,8 @@ select (select system_identifier from pg_control_system()),
 
 /// $1 tables, $2 their id sequences. Reads only the catalog, so it never waits for a table's lock.
 const TABLES: &str = "\
-select q.relation, t.oid::int8 as oid, t.relfilenode::int8 as file, s.relfilenode::int8 as sequence_file
+select q.relation, t.oid::int8 as oid, t.relfilenode::int8 as file, s.relfilenode::int8 as sequence_file,
+       (select oid::int8 from pg_database where datname = current_database()) as database
 from unnest($1::text[], $2::text[]) q(relation, sequence)
 join pg_class t on t.oid = to_regclass(q.relation)
 left join pg_class s on s.oid = to_regclass(q.sequence)";
@@ -44,6 +45,8 @@ struct WalPoint {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TablePoint {
+    /// A copy of a database has the same oids for its tables.
+    database: i64,
     oid: i64,
     /// TRUNCATE gives a table a new file. A partitioned table has none, and shows 0.
     file: i64,
@@ -107,6 +110,7 @@ fn tables_of(rows: &[Row]) -> Result<HashMap<String, TablePoint>, Error> {
     for row in rows {
         let Some(relation) = row.try_get("relation")? else { continue };
         let table = TablePoint {
+            database: row.try_get("database")?,
             oid: row.try_get("oid")?,
             file: row.try_get("file")?,
             sequence_file: row.try_get("sequence_file")?,
@@ -140,6 +144,19 @@ pub(crate) struct HistoryWatch {
 impl HistoryWatch {
     pub(crate) fn asks_server(&self) -> bool {
         !self.is_server_refused
+    }
+
+    /// As of the last update.
+    pub(crate) fn origin_of(&self, queue: &Queue) -> Origin {
+        let wal = self.server.and_then(|server| server.wal);
+        Origin {
+            cluster: self.server.map(|server| server.cluster),
+            timeline: wal.map(|wal| wal.timeline),
+            flushed: wal.map(|wal| wal.flushed),
+            table: self.tables.get(&queue.profile().relation()).map(|table| (table.database, table.oid)),
+            profile: queue.hash_of_profile(),
+            sql: queue.hash_of_sql(),
+        }
     }
 
     /// Remembers `now`, which was read for `queues`, and returns what has changed.

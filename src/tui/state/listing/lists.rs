@@ -58,6 +58,9 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
     fn all<T>(_: &T) -> bool {
         true
     }
+    if app.is_catching_up {
+        return;
+    }
     marks::refresh(app);
     let world = app.frozen.as_ref().map_or(&app.world, |f| &f.0);
     let queue = world.queues.get(app.current);

@@ -1,6 +1,6 @@
 //! The list of entries, in the order of their times.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
@@ -46,6 +46,8 @@ pub(in crate::tui) enum Kind {
     /// For this cause, pgwake couldn't do something, or its drain lost a job.
     Trouble(String),
     MissedWakeUps,
+    /// The dashboard has started from the exporter's history.
+    History,
     /// The demo broke something.
     Fault,
 }
@@ -79,7 +81,7 @@ impl Line {
     }
 
     /// Adds the queue and the count.
-    pub(super) fn say(&mut self, text: impl AsRef<str>) -> &mut Self {
+    pub(in crate::tui::state) fn say(&mut self, text: impl AsRef<str>) -> &mut Self {
         self.text = self.queue.as_ref().map(|queue| format!("{queue}: ")).unwrap_or_default();
         self.text += text.as_ref();
         if self.times > 1 {
@@ -103,6 +105,8 @@ pub struct Log {
     next: u64,
     /// `jobs: `, while that's the only queue.
     name_prefix: String,
+    /// Since when samples have come without a gap (monotonic). It's zero unless they began in a history.
+    pub(in crate::tui::state) watched_from: Duration,
     /// By queue.
     pub(super) problems: HashMap<String, Vec<Told>>,
     pub(super) outages: Outages,
@@ -128,6 +132,12 @@ impl Log {
         self.lines.retain(|line| line.at <= at);
     }
 
+    /// Nobody has seen how these problems and outages ended, except in the queues that go on.
+    pub(in crate::tui::state) fn leave_open(&mut self, going_on: &HashSet<String>) {
+        self.problems.retain(|queue, _| going_on.contains(queue));
+        (self.outages.database, self.outages.listener) = (None, None);
+    }
+
     pub(super) fn name_queues(&mut self, server: &Server) {
         self.name_prefix = match &server.queues[..] {
             [only] => format!("{}: ", only.name),
@@ -139,7 +149,13 @@ impl Log {
     }
 
     /// The caller gives the new entry its text. `when` may be in the past.
-    pub(super) fn add(&mut self, when: Now, kind: Kind, tone: Tone, queue: Option<&str>) -> &mut Line {
+    pub(in crate::tui::state) fn add(
+        &mut self,
+        when: Now,
+        kind: Kind,
+        tone: Tone,
+        queue: Option<&str>,
+    ) -> &mut Line {
         if self.lines.len() >= KEEP {
             self.lines.pop_front();
         }

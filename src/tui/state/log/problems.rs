@@ -178,7 +178,7 @@ impl Log {
     fn begin(&mut self, judged: Judgement<'_>, row: &Problem, earlier: &mut Vec<Told>) -> Told {
         let mut told = judged.describe(row);
         let start = judged.start_of(row);
-        let when = if start.mono.is_zero() { start } else { judged.now };
+        let when = if start.mono <= self.watched_from { start } else { judged.now };
         told.entry = self.add_problem(judged.queue, row, when, &told.text());
         // The recovery before it was only a pause.
         let is_same_incident = |it: &mut Told| {

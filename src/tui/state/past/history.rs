@@ -2,7 +2,7 @@
 //!
 //! Each sample is stored as JSON, compressed with an earlier sample as the dictionary. Samples are very similar, so
 //! each takes a few hundred bytes instead of ten thousand. The last five minutes are kept in full (at most one sample a
-//! second). Beyond that, one sample in five is kept, for up to [`SPAN`]. Lists are truncated ([`trim_lists`]). If a
+//! second). Beyond that, one every five seconds is kept, for up to [`SPAN`]. Lists are truncated ([`trim_lists`]). If a
 //! history needs more than [`BOUND`] bytes, more old samples are dropped.
 
 use std::collections::VecDeque;
@@ -26,8 +26,8 @@ pub const SPAN: Duration = Duration::from_secs(65 * 60);
 /// Samples younger than this aren't thinned out.
 const KEEP_ALL: Duration = Duration::from_secs(5 * 60);
 
-/// One in this many older samples is kept.
-const KEEP_ONE_IN: usize = 5;
+/// Older samples are kept at least this far apart.
+const OLD_DISTANCE: Duration = Duration::from_millis(4_500);
 
 /// Minimum time between stored samples. Samples that arrive sooner are skipped.
 const MIN_DISTANCE: Duration = Duration::from_millis(900);
@@ -44,6 +44,8 @@ const MAX_ROWS: usize = 100;
 #[derive(Clone, Debug)]
 struct Moment {
     number: usize,
+    /// Whether it stays when it's old.
+    lasts: bool,
     at: Duration,
     wall: DateTime<Utc>,
     length: usize,
@@ -93,15 +95,19 @@ impl History {
         scratch.packed.resize(get_maximum_output_size(length), 0);
         let packed = compress_into_with_dict(&scratch.json, &mut scratch.packed, &dictionary);
         let Ok(packed) = packed.map(|n| scratch.packed[..n].into()) else { return };
-        self.0.push_back(Moment { number, at, wall, length, packed, dictionary });
+        let lasts = self.would_last(at);
+        self.0.push_back(Moment { number, lasts, at, wall, length, packed, dictionary });
         self.enforce_limits(at);
+    }
+
+    /// Whether a sample of this time would stay when it's old.
+    pub(in crate::tui::state) fn would_last(&self, at: Duration) -> bool {
+        self.0.iter().rfind(|m| m.lasts).is_none_or(|m| at >= m.at + OLD_DISTANCE)
     }
 
     /// Drops samples that are too old or exceed the memory limit.
     fn enforce_limits(&mut self, now: Duration) {
-        self.0.retain(|m| {
-            m.at + SPAN >= now && (m.at + KEEP_ALL >= now || m.number.is_multiple_of(KEEP_ONE_IN))
-        });
+        self.0.retain(|m| m.at + SPAN >= now && (m.at + KEEP_ALL >= now || m.lasts));
         while self.bytes() > BOUND && self.0.len() > 1 {
             // drop every other sample in the older half
             let (half, mut i) = (self.0.len() / 2, 0);

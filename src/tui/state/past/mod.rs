@@ -1,5 +1,6 @@
 //! Earlier moments: keeping them, stepping back to them, and playing recordings.
 
+mod catch_up;
 pub mod history;
 pub(super) mod memory;
 pub mod playback;

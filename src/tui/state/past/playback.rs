@@ -14,6 +14,9 @@ use crate::tui::state::{App, Msg, Setup, update};
 /// The recorded time between two new checkpoints.
 const CHECKPOINT_EVERY: Duration = Duration::from_secs(30);
 
+/// The order of a list and the widths of its columns depend on this much of the time before.
+const SHAPES_LISTS: Duration = Duration::from_secs(300);
+
 /// Position and speed of a replay, for the status line.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Playing {
@@ -60,6 +63,8 @@ struct Checkpoint<E> {
 /// A recording and the position up to which its events were applied.
 pub struct Playback<E> {
     begin: Duration,
+    /// The time of the last event. Zero if that isn't known.
+    pub end: Duration,
     place: Place<E>,
     at: Duration,
     /// The times of the samples that were applied.
@@ -74,7 +79,7 @@ impl<E: Iterator<Item = Stamped> + Clone> Playback<E> {
         let place = Place { last: None, next: later.next(), later };
         let begin = place.next.as_ref().map_or(Duration::ZERO, mono);
         let first = Checkpoint { number: 0, app: App::new(setup), place: place.clone() };
-        Self { begin, place, at: begin, samples: Vec::new(), checkpoints: vec![first] }
+        Self { begin, end: Duration::ZERO, place, at: begin, samples: Vec::new(), checkpoints: vec![first] }
     }
 
     pub fn app(&self) -> App {
@@ -134,6 +139,7 @@ impl<E: Iterator<Item = Stamped> + Clone> Playback<E> {
     }
 
     fn apply_until(&mut self, app: &mut App, to: Duration) {
+        let mut is_behind = false;
         while self.next().is_some_and(|next| next <= to)
             && let Some(event) = self.place.advance()
         {
@@ -141,20 +147,35 @@ impl<E: Iterator<Item = Stamped> + Clone> Playback<E> {
             if is_sample(&event) {
                 self.samples.push(now.mono);
             }
-            update(app, Msg::Event(Box::new(event.event)), now);
+            let is_far = self.place.next.is_some() && now.mono + SHAPES_LISTS < to.min(self.end);
+            if is_far {
+                app.catch_up(event.event, now);
+            } else {
+                if std::mem::take(&mut is_behind) {
+                    app.settle(now);
+                }
+                update(app, Msg::Event(Box::new(event.event)), now);
+            }
+            is_behind |= is_far;
             // No checkpoint lies between two events of the same moment.
             if self.next() != Some(now.mono) {
-                self.save_if_due(app, now.mono);
+                self.save_if_due(app, now, is_behind);
             }
+        }
+        if let Some(now) = self.place.last.filter(|_| is_behind) {
+            app.settle(now);
         }
     }
 
-    fn save_if_due(&mut self, app: &mut App, now: Duration) {
+    fn save_if_due(&mut self, app: &mut App, now: Now, is_behind: bool) {
         let newest = &self.checkpoints[self.checkpoints.len() - 1];
-        if now - newest.place.last.map_or(self.begin, |last| last.mono) < CHECKPOINT_EVERY {
+        if now.mono - newest.place.last.map_or(self.begin, |last| last.mono) < CHECKPOINT_EVERY {
             return;
         }
         let number = newest.number + 1;
+        if is_behind {
+            app.settle(now);
+        }
         self.checkpoints
             .retain(|it| it.number == 0 || number - it.number < 2 << it.number.trailing_zeros());
         self.checkpoints.push(Checkpoint {

@@ -5,6 +5,7 @@ mod failing_outbox;
 mod found_tables;
 mod hand_over;
 mod history;
+mod late;
 pub(super) mod migrated_tables;
 mod partner_tables;
 mod unread;
