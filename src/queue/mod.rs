@@ -2,6 +2,10 @@
 //!
 //! **For an embedder:** a [`Job`], and the [`profile`] of its table. The rest is internal.
 //!
+//! Opening a queue never changes its profile. The `Queue` owns what the database has shown: the channels, the settled layout, and the
+//! SQL from which all reads and actions are built. So `Profile::is_written_in_sql`, `Queue::is_watched_through_sql` and
+//! `Queue::has_fast_claim` are three questions.
+//!
 //! Times are compared by the server's clock only.
 //! Each folder has one job, and its `mod.rs` lists what it offers. All may use `profile` (what describes a table), `statement` (builds
 //! and runs one), `sql` (shared pieces of statements), `plans` and `row_security`.
