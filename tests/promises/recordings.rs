@@ -33,14 +33,19 @@ fn is_never_shown(difference: &str) -> bool {
         .any(|key| difference.contains(key))
 }
 
-/// Takes the jobs by type and by cause out of the old backlogs. A sample must have them, unless another backlog
-/// has replaced them before the next sample.
+/// Takes the jobs by type and by cause out of the old backlogs. A sample must have those that were the newest
+/// while it was shown. The first one is shown from the start.
 fn groups_not_in_samples(old: &mut [Value], today: &[Stamped]) -> Vec<String> {
     let groups = Vec::from_iter(today.iter().map(|it| json!(it.event)["Sample"]["groups"].take()));
     let mut missing = Vec::new();
+    let first_samples = BTreeMap::from_iter(
+        old.iter().enumerate().rev().map(|(at, it)| (it["event"]["Sample"]["queue"].to_string(), at)),
+    );
     let mut backlog_comes_first = BTreeSet::new();
     for (at, event) in old.iter_mut().enumerate().rev() {
-        if let Some(sample) = event["event"].get("Sample") {
+        if let Some(sample) = event["event"].get("Sample")
+            && first_samples[&sample["queue"].to_string()] < at
+        {
             backlog_comes_first.remove(&sample["queue"].to_string());
         }
         let Some(Value::Object(backlog)) = event["event"].get_mut("Backlog") else { continue };
