@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
+use futures_util::future::join_all;
 use tokio::join;
 use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
@@ -215,16 +216,23 @@ impl Sampler {
         self.needs.trail = true;
     }
 
-    /// The server's clock, and each queue's origin by its name. `None` if the server doesn't answer.
+    /// The server's clock, and by name the origin of each queue whose jobs this role sees. `None` if the server doesn't answer.
     pub(crate) async fn read_origins(&self) -> Option<(DateTime<Utc>, HashMap<String, Origin>)> {
         let (session, queues) = (&self.open.session, self.queues());
-        let (point, now) = join!(HistoryPoint::read(session, queues, true), queue::server_now(session));
+        let (point, now, are_hidden) = join!(
+            HistoryPoint::read(session, queues, true),
+            queue::server_now(session),
+            join_all(queues.iter().map(|queue| queue.may_hide_rows(session)))
+        );
         let mut watch = HistoryWatch::default();
         watch.update(point, queues);
-        Some((
-            now.ok()?,
-            queues.iter().map(|queue| (queue.name().to_owned(), watch.origin_of(queue))).collect(),
-        ))
+        let mut origins = HashMap::new();
+        for (queue, is_hidden) in queues.iter().zip(are_hidden) {
+            if !is_hidden.ok()? {
+                origins.insert(queue.name().to_owned(), watch.origin_of(queue));
+            }
+        }
+        Some((now.ok()?, origins))
     }
 
     pub(crate) fn limits_of(&self, queue: &str) -> Vec<Limits> {

@@ -101,6 +101,9 @@ async fn another_role_gets_the_past_and_another_table_or_reading_does_not() {
     site.own.execute(&format!("create role {role} login; grant select on tasks to {role}")).await;
     let as_reader = async || site.check(&["-U", &role]).err.contains(IS_USED).then_some(());
     wait_until("the other role's past", DEADLINE, as_reader).await;
+    site.own.execute("alter table tasks enable row level security").await;
+    let behind_policy = site.check(&["-U", &role]);
+    assert!(behind_policy.code == 3 && behind_policy.err.is_empty(), "{behind_policy:?}");
 
     let other = site.folder.with_file_name("other.toml");
     let profile = fs::read_to_string(&site.profile).unwrap();
