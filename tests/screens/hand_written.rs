@@ -273,6 +273,23 @@ fn a_relay_that_hangs_is_marked_under_a_healthy_verdict() {
 }
 
 #[test]
+fn clients_have_their_last_claims_beside_named_holders() {
+    let mut app = with_relays(|_, s| {
+        s.ways.unrecorded.holders = false;
+        hold(s, vec![lease(END - 1, 7, "pool-1", 0, 60), lease(END - 1, 8, "pool-2", 0, 60)], &[]);
+    });
+    for size in [(80, 24), SIZE] {
+        let shown = rows(&app, size);
+        let has = |name: &str, claim: &str| {
+            shown.iter().any(|row| row.starts_with('│') && row.contains(name) && row.contains(claim))
+        };
+        assert!(has("relay-1", "1m ago") && has("relay-2", "now"), "{shown:#?}");
+    }
+    keys(&mut app, "4");
+    assert_shows(&app, SIZE, &["Workers · 1 of 2 claims ─"]);
+}
+
+#[test]
 fn relays_that_were_seen_to_leave_are_the_cause() {
     let all_leave = |holds: bool| {
         with_relays(move |quiet_s, s| {

@@ -43,6 +43,8 @@ fn a_client_hangs_only_if_it_has_stopped_its_regular_claims_while_another_works(
     let job = |expires| [Lease { expires: Some(at(expires)), ..lease("", 20) }];
     assert_eq!(state_of_first(stops, &job(140), 100), ClientState::Connected, "a long job");
     assert_eq!(state_of_first(stops, &job(50), 100), ClientState::Hung(at(20)), "its lease has expired");
+    let beside_unseen = watch(100, |s| pass(s, vec![stops(s)], &[], 100));
+    assert_eq!(beside_unseen.clients[0].state, ClientState::Hung(at(20)), "the others' claims are hidden");
 }
 
 #[test]

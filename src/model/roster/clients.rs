@@ -209,11 +209,8 @@ pub(super) fn list(
 fn mark_hung(all: &mut [RosterClient], sample: &Sample) {
     let now = sample.taken_at;
     let last_job = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
-    let claiming = all.iter().filter(|client| client.state == ClientState::Claims);
-    let last_claim = claiming.filter_map(|client| client.seen.last_claim).max();
-    let Some(others_worked_at) =
-        last_job.min(last_claim).filter(|_| sample.clients.working_since.is_some())
-    else {
+    // The others needn't be on the list, because a COMMIT may hide all their claims.
+    let Some(others_worked_at) = last_job.filter(|_| sample.clients.working_since.is_some()) else {
         return;
     };
     for client in

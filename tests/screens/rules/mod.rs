@@ -140,7 +140,7 @@ fn the_lease_holders_hold_all_running_jobs() {
                 cells.truncate(1);
             }
             // Nothing says what a client holds.
-            cells.retain(|cell| cell != "—");
+            cells.retain(|cell| !["—", "claim"].contains(&cell.as_str()));
             assert_eq!(sum(&cells), frame.running, "\n{frame}");
             compared += 1;
         }

@@ -82,8 +82,11 @@ fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let Some(s) = ui.app.sample() else { return pieces };
     if ui.app.lacks_heartbeats() {
         if !ui.app.is_stale(ui.now) {
-            pieces.extend(count_of_claimers(ui, list));
-            pieces.extend(counts_without_heartbeats(ui, list));
+            // The holders are probably the same workers as the clients.
+            match count_of_claimers(ui, list) {
+                Some(claimers) => pieces.push(claimers),
+                None => pieces.extend(counts_without_heartbeats(ui, list)),
+            }
         }
         pieces.extend(title_note(ui, s.shown_holders()));
         if ui.app.names_no_workers() && list.iter().all(|line| !line.is_only_client) {
@@ -238,6 +241,11 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
     let is_slow = report.and_then(|r| r.claim.p99).is_some_and(|ms| ms > limits.claim_p99_ms);
     let warn_if = |is: bool| if is && role == Role::Text { Role::Warn } else { role };
     let share = |share: Option<f64>| share.map_or_else(|| "—".to_owned(), percent);
+    // A client has nothing for the columns about leases, so they stand in for that of its last claim.
+    let borrows_columns = line.is_only_client
+        && line.last_claim.is_some()
+        && w.of(WorkerColumn::LastClaim) == 0
+        && w.of(WorkerColumn::Longest) > 0;
     w.row(|column, cells| {
         let figure = |text: &str, role| grid::right_cell(ui, text, cells, role);
         match (column, report) {
@@ -249,6 +257,11 @@ pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerCol
             ),
             (WorkerColumn::State, _) if !Holder::is_name(&line.name) => Vec::new(),
             (WorkerColumn::State, _) => vec![worker_state(ui, line, cells)],
+            (WorkerColumn::Held, _) if borrows_columns => figure("claim", Role::Dim),
+            (WorkerColumn::Longest, _) if borrows_columns => {
+                let text = last_claim_text(ui, line);
+                figure(if width(&text) <= cells { &text } else { "—" }, role)
+            }
             (WorkerColumn::Held, _) => held_cell(ui, line, cells),
             (WorkerColumn::Longest, _) => figure(&longest, grid::marked_role(ui, mark, role)),
             (WorkerColumn::LastClaim, _) => figure(&last_claim_text(ui, line), role),
