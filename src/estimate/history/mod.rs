@@ -151,8 +151,9 @@ impl History {
         for of in &self.ends.types {
             known.extend(of.retried.iter().chain(&of.failed).map(|end| (end.job, end)));
         }
-        // Jobs enter a list that's cut for other reasons, too.
-        let is_watched = known.len() < LISTED_JOBS && read.now - self.ends.now <= WATCHED_WITHIN_S;
+        let is_watched = read.now - self.ends.now <= WATCHED_WITHIN_S;
+        let are_retries_cut = self.are_retries_cut();
+        let are_deaths_cut = self.ends.types.iter().map(|of| of.failed.len()).sum::<usize>() >= LISTED_JOBS;
         for end in read.types.iter_mut().flat_map(|of| of.retried.iter_mut().chain(&mut of.failed)) {
             let was = known.get(&end.job);
             end.first_failed = was.and_then(|was| was.first_failed.or(was.at));
@@ -161,7 +162,9 @@ impl History {
             }
             let is_known =
                 was.is_some_and(|was| was.outcome == end.outcome && was.attempts == end.attempts);
-            if is_watched && !is_known && end.outcome != Outcome::RunsAgain {
+            // Jobs enter a list that's cut for other reasons, too.
+            let is_cut = if end.outcome == Outcome::Failed { are_deaths_cut } else { are_retries_cut };
+            if is_watched && !is_known && (was.is_some() || !is_cut) && end.outcome != Outcome::RunsAgain {
                 end.at = Some(read.now);
             } else {
                 end.at = was.and_then(|was| was.at);

@@ -138,6 +138,32 @@ fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
 }
 
 #[test]
+fn failures_without_a_time_are_dated_beside_a_thousand_earlier_ones() {
+    let job = |outcome, attempts| move |job| End { job, outcome, attempts, ..End::default() };
+    let just_failed = |dead: i64, before: Vec<End>, after: Vec<End>| {
+        let with_retries = |retried: Vec<End>, now: f64| {
+            let mut read = read(&[], now, ROWS, None);
+            read.types[0].failed = (-dead..0).map(job(Outcome::Failed, 5)).collect();
+            read.types[0].retried = retried;
+            read
+        };
+        let history = History::new(with_retries(before, NOW - 3.0)).with(with_retries(after, NOW));
+        attempts(&history).all.just_now.failed
+    };
+    let waiting = |ids: std::ops::Range<i64>, attempts| {
+        Vec::from_iter(ids.map(job(Outcome::WaitsForRetry, attempts)))
+    };
+    assert_eq!(
+        just_failed(1_000, waiting(0..5, 1), waiting(0..8, 1)),
+        3,
+        "only the list of the dead is cut"
+    );
+    let again = [waiting(0..4, 2), waiting(4..1_000, 1)].concat();
+    assert_eq!(just_failed(0, waiting(0..1_000, 1), again), 4, "known jobs have failed again");
+    assert_eq!(just_failed(0, waiting(0..1_000, 1), waiting(7..1_007, 1)), 0, "others have moved up");
+}
+
+#[test]
 fn gaps_in_the_ids_are_unused_ones_only_while_successes_stay() {
     for (apart_s, are_unused) in [(5.0, true), (0.1, false)] {
         let mut read = read(&ends(30, Outcome::Succeeded, 0.0, apart_s), NOW, ROWS, None);
