@@ -113,6 +113,32 @@ fn a_type_that_was_never_seen_only_warns_and_broken_is_not_zero() {
     assert_eq!(broken(&mut model), Some(0.0));
 }
 
+/// Every 5 s, a rare job fails. Nine jobs of type `quick` succeed between two samples.
+fn samples_beside_unseen(quick: &'static str) -> Vec<String> {
+    let mut model = Model::new(Setting { reads_sequence: true, ..with_runs_of(0) }, 1);
+    model.traffic = Traffic { gap_s: u32::MAX, workers: 30, rare_one_in: 1, rare_extra_s: 0, tries: 1 };
+    let mut samples = Vec::new();
+    for _ in 0..10 * MINUTE / 5 {
+        model.workers = Workers::Work;
+        for _ in 0..9 {
+            model.add(0);
+            model.jobs.last_mut().unwrap().job_type = quick;
+        }
+        model.pass(1);
+        model.workers = Workers::FailAll;
+        model.add(0);
+        model.step_by(4);
+        assert!(!model.watcher.pages());
+        samples.push(serde_json::to_string(&model.watcher.sample).unwrap());
+    }
+    samples
+}
+
+#[test]
+fn a_type_that_always_fails_and_one_that_fails_once_in_ten_give_the_same_samples_if_no_run_is_seen() {
+    assert!(samples_beside_unseen("common") == samples_beside_unseen("rare"));
+}
+
 #[test]
 fn everyday_failures_do_not_page_however_many_runs_are_seen() {
     for (seed, run_s) in (0..).zip([0, 2, 8]) {
