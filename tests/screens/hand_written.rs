@@ -240,7 +240,7 @@ fn with_relays(change: impl Fn(u64, &mut Sample)) -> App {
         let mut s = outbox_sample(second, 0);
         let relay = |name: &str, address: &str, claimed: u64| WorkingClient {
             worker: format!("{name} on {address}"),
-            name: name.to_owned(),
+            short_name: name.to_owned(),
             address: address.to_owned(),
             since: quiet(0).taken_at,
             last_claim: Some(quiet(claimed).taken_at),

@@ -91,6 +91,12 @@ impl<F> Replayed<F> {
     }
 }
 
+/// A queue's samples until this time are of another table.
+struct Replaced {
+    queue: String,
+    at: DateTime<Utc>,
+}
+
 /// One queue during a replay.
 struct Followed {
     estimator: Estimator,
@@ -178,19 +184,18 @@ impl Past {
         loop {
             match self.try_replay(span, start, deadline, new_follower()) {
                 Ok(replayed) => return replayed,
-                Err((name, at)) => self.queues.get_mut(&name)?.begins_at = at,
+                Err(Replaced { queue, at }) => self.queues.get_mut(&queue)?.begins_at = at,
             }
         }
     }
 
-    /// Fails if a queue's table turns out to have been replaced, with its name and that time.
     fn try_replay<F: Follower>(
         &self,
         span: Duration,
         start: Instant,
         deadline: Option<Instant>,
         mut follower: F,
-    ) -> Result<Option<Replayed<F>>, (String, DateTime<Utc>)> {
+    ) -> Result<Option<Replayed<F>>, Replaced> {
         let from_ms = self.server_ms.saturating_sub(span.as_millis() as u64);
         let present = self.read_at.saturating_duration_since(start) + SPAN;
         let mut followed: HashMap<String, Followed> = HashMap::new();
@@ -247,11 +252,7 @@ impl Past {
     }
 
     /// Whether a sample is of an open queue. `origins` has that of each queue's last sample that was.
-    fn admit(
-        &self,
-        sample: &Sample,
-        origins: &mut HashMap<String, Origin>,
-    ) -> Result<bool, (String, DateTime<Utc>)> {
+    fn admit(&self, sample: &Sample, origins: &mut HashMap<String, Origin>) -> Result<bool, Replaced> {
         let (Some(queue), Some(trail)) = (self.queues.get(&sample.queue), &sample.trail) else {
             return Ok(false);
         };
@@ -262,7 +263,7 @@ impl Past {
         match origins.get(&sample.queue) {
             // The log of a restored copy may have grown beyond that of the earlier samples.
             Some(before) if !fits || !before.leads_to(&trail.origin) => {
-                Err((sample.queue.clone(), sample.taken_at))
+                Err(Replaced { queue: sample.queue.clone(), at: sample.taken_at })
             }
             _ if fits => {
                 origins.insert(sample.queue.clone(), trail.origin);

@@ -62,7 +62,7 @@ impl WorkingClients {
             let client = clients.entry(name.clone()).or_insert_with(|| WorkingClient {
                 worker: name,
                 application: session.client.application.clone(),
-                name: session.client.short_name().to_owned(),
+                short_name: session.client.short_name().to_owned(),
                 address: session.client.address.clone(),
                 since: session.started,
                 ..WorkingClient::default()

@@ -63,7 +63,7 @@ impl RosterClient {
 
     /// Its application, or else its role.
     pub(crate) fn short_name(&self) -> &str {
-        &self.seen.name
+        &self.seen.short_name
     }
 
     /// When it was last there, if it has no session.

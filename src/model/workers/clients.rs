@@ -74,7 +74,7 @@ pub struct WorkingClient {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub application: String,
     /// Its application, or else its role.
-    pub name: String,
+    pub short_name: String,
     pub address: String,
     pub pids: Vec<i32>,
     /// When the oldest of these sessions began.
