@@ -3,6 +3,7 @@
 pub(super) mod command;
 mod folder;
 mod keeping;
+mod pace;
 mod past;
 
 pub(super) use keeping::Keeping;

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use chrono::{DateTime, Local, Utc};
 
 use super::folder::Source;
+use super::pace::shorter_past;
 use crate::cli::Options;
 use crate::config::Thresholds;
 use crate::diagnosis::Watch;
@@ -64,6 +65,8 @@ pub(in crate::cli) struct Past {
     server: Server,
     thresholds: Thresholds,
     queues: HashMap<String, OpenQueue>,
+    /// Whether a replay would have taken too long, and has left out the older samples.
+    pub is_shortened: bool,
 }
 
 struct OpenQueue {
@@ -91,10 +94,12 @@ impl<F> Replayed<F> {
     }
 }
 
-/// A queue's samples until this time are of another table.
-struct Replaced {
-    queue: String,
-    at: DateTime<Utc>,
+/// Why a replay has to begin again.
+enum Restart {
+    /// This queue's samples until then are of another table.
+    Replaced { queue: String, at: DateTime<Utc> },
+    /// There's only time for this span.
+    Shorter(Duration),
 }
 
 /// One queue during a replay.
@@ -156,6 +161,7 @@ impl Past {
             server: sampler.server().clone(),
             thresholds: sampler.setup().thresholds,
             queues: origins.into_iter().map(open).collect(),
+            is_shortened: false,
         })
     }
 
@@ -176,7 +182,7 @@ impl Past {
     /// counts, or if it isn't done by `deadline`.
     pub(in crate::cli) fn replay<F: Follower>(
         &mut self,
-        span: Duration,
+        mut span: Duration,
         start: Instant,
         deadline: Option<Instant>,
         new_follower: impl Fn() -> F,
@@ -184,7 +190,11 @@ impl Past {
         loop {
             match self.try_replay(span, start, deadline, new_follower()) {
                 Ok(replayed) => return replayed,
-                Err(Replaced { queue, at }) => self.queues.get_mut(&queue)?.begins_at = at,
+                Err(Restart::Replaced { queue, at }) => self.queues.get_mut(&queue)?.begins_at = at,
+                Err(Restart::Shorter(shorter)) => {
+                    span = shorter;
+                    self.is_shortened = true;
+                }
             }
         }
     }
@@ -195,17 +205,27 @@ impl Past {
         start: Instant,
         deadline: Option<Instant>,
         mut follower: F,
-    ) -> Result<Option<Replayed<F>>, Replaced> {
+    ) -> Result<Option<Replayed<F>>, Restart> {
         let from_ms = self.server_ms.saturating_sub(span.as_millis() as u64);
         let present = self.read_at.saturating_duration_since(start) + SPAN;
         let mut followed: HashMap<String, Followed> = HashMap::new();
         let mut origins: HashMap<String, Origin> = HashMap::new();
         let (mut since, mut expected_by) = (None, Duration::MAX);
+        let last_age = self.parts.last().map_or(Duration::ZERO, |part| self.age_of(part.last.mono_ms));
+        let mut first = None;
         for stamped in Replay::new(&self.parts, from_ms..=self.server_ms) {
             if deadline.is_some_and(|deadline| Instant::now() > deadline) {
                 return Ok(None);
             }
             let age = self.age_of(from_ms + stamped.mono_ms);
+            // The events before the first sample don't show the pace.
+            if since.is_some() && !self.is_shortened {
+                let (began, first_age) = *first.get_or_insert((Instant::now(), age));
+                let all = first_age.saturating_sub(last_age);
+                if let Some(past) = shorter_past(all, first_age.saturating_sub(age), began.elapsed()) {
+                    return Err(Restart::Shorter(last_age + past));
+                }
+            }
             let now = Now { mono: present - age, wall: self.wall - age };
             if now.mono > expected_by {
                 follower.end_history(&HashSet::new());
@@ -252,7 +272,7 @@ impl Past {
     }
 
     /// Whether a sample is of an open queue. `origins` has that of each queue's last sample that was.
-    fn admit(&self, sample: &Sample, origins: &mut HashMap<String, Origin>) -> Result<bool, Replaced> {
+    fn admit(&self, sample: &Sample, origins: &mut HashMap<String, Origin>) -> Result<bool, Restart> {
         let (Some(queue), Some(trail)) = (self.queues.get(&sample.queue), &sample.trail) else {
             return Ok(false);
         };
@@ -263,7 +283,7 @@ impl Past {
         match origins.get(&sample.queue) {
             // The log of a restored copy may have grown beyond that of the earlier samples.
             Some(before) if !fits || !before.leads_to(&trail.origin) => {
-                Err(Replaced { queue: sample.queue.clone(), at: sample.taken_at })
+                Err(Restart::Replaced { queue: sample.queue.clone(), at: sample.taken_at })
             }
             _ if fits => {
                 origins.insert(sample.queue.clone(), trail.origin);

@@ -60,7 +60,7 @@ pub(super) async fn resume(
             let Judged { watch, were_well, .. } = &it.follower;
             it.estimators.keys().any(|name| !were_well.contains(name) && !is_well(watch, name))
         });
-        if span < SPAN && needs_more {
+        if span < SPAN && needs_more && !past.is_shortened {
             replayed = past.replay(SPAN, state.start, deadline, new).or(replayed);
         }
         warnings.extend(past.damage());
