@@ -2,12 +2,14 @@
 
 import re
 from functools import cache
+from itertools import chain
 from pathlib import Path
 
 FINDINGS = Path(__file__).parents[2] / "src/diagnosis/findings"
 NAME = re.compile(r'^    name: "([^"]+)"', re.MULTILINE)
 #: A finding's usual title, and those for its special cases.
 TITLE = re.compile(r'\btitle(?:: | = )[^"\n]*"([^"]+)"')
+TWO_TITLES = re.compile(r'\btitle =\s+if [^{;]*\{ "([^"]+)" \} else \{ "([^"]+)" \}')
 WORDS = FINDINGS.with_name("words") / "mod.rs"
 TITLE_OF_CAUSE = re.compile(r'Blame::.* => Some\("([^"]+)"\)')
 #: A cause gives its title to whichever finding leads. These findings state the same.
@@ -25,7 +27,7 @@ def names_by_title() -> dict[str, str]:
     for file in sorted(FINDINGS.glob("*.rs")):
         source = file.read_text()
         if name := NAME.search(source):
-            for title in TITLE.findall(source):
+            for title in chain(TITLE.findall(source), *TWO_TITLES.findall(source)):
                 names[title] = name[1]
     assert names, f"no finding in {FINDINGS}"
     titles_of_causes = set(TITLE_OF_CAUSE.findall(WORDS.read_text()))
