@@ -50,6 +50,8 @@ impl Episode {
 async fn stop_with_backlog(shift: &mut Shift, jobs: usize) -> Vec<String> {
     let names = shift.application.stop_workers().await;
     shift.application.add_backlog(jobs, LATE).await;
+    // These jobs are late at once. But workers count as gone only after some seconds, in which they could reconnect.
+    tokio::time::sleep(std::time::Duration::from_secs(8)).await;
     let is_about_workers = |headline: &Headline| {
         headline.title.contains("no job starts") || headline.title.contains("no worker")
     };
