@@ -41,6 +41,7 @@ pub enum Action {
     ReleaseExpired,
     RetryAll,
     GiveUpAll,
+    PostponeAll,
     RunAllNow,
     StopAction,
     CancelQuery,
@@ -102,6 +103,7 @@ impl Action {
                 | Self::ReleaseExpired
                 | Self::RetryAll
                 | Self::GiveUpAll
+                | Self::PostponeAll
                 | Self::RunAllNow
                 | Self::CancelQuery
                 | Self::Terminate
@@ -123,6 +125,7 @@ impl Action {
             Self::ReleaseExpired => Some(JobAction::Release),
             Self::RetryAll => Some(JobAction::Retry),
             Self::GiveUpAll => Some(JobAction::GiveUp),
+            Self::PostponeAll => Some(JobAction::Postpone),
             Self::RunAllNow => Some(JobAction::RunNow),
             _ => None,
         }
@@ -148,7 +151,7 @@ pub enum Scope {
     Demo,
     /// Every screen of a replay. These keys win over all others.
     Replay,
-    /// Lists in which a row is one job: jobs and leases.
+    /// Lists in which a row is one job, and all lists of the Jobs screen.
     OneJob,
     /// Lists whose rows stand for jobs: problems, types, causes, jobs, leases and workers.
     Sets,
@@ -166,7 +169,7 @@ impl Scope {
             Self::Jobs => Some("on a list of jobs: Enter on a type or cause opens one"),
             Self::Sets => Some("on problems, types, causes, jobs, leases and workers"),
             Self::LongAction => Some("while an action on many jobs runs"),
-            Self::OneJob => Some("on lists of jobs and leases"),
+            Self::OneJob => Some("on the Jobs screen, and on leases"),
             Self::Sessions => Some("on the screen Sessions"),
             Self::WakeUps => Some("on the screen Wake-ups"),
         }
@@ -300,6 +303,20 @@ pub const KEYS: &[Binding] = &[
         "retry all failed jobs in the list (asks first)",
     ),
     binding(
+        Action::Job(JobAction::Postpone),
+        Scope::Sets,
+        &[Key::Char('d')],
+        ("postpone", 4),
+        "make the selected row's waiting jobs due later (asks first)",
+    ),
+    binding(
+        Action::PostponeAll,
+        Scope::Jobs,
+        &[Key::Char('D')],
+        ("postpone all", 3),
+        "make all waiting jobs in the list due later (asks first)",
+    ),
+    binding(
         Action::Job(JobAction::GiveUp),
         Scope::Sets,
         &[Key::Char('x')],
@@ -412,7 +429,7 @@ pub const KEYS: &[Binding] = &[
         Scope::OneJob,
         &[Key::Char('v')],
         ("payload", 3),
-        "show or hide the jobs' payloads",
+        "show or hide payloads, and what waiting jobs have in common",
     ),
     everywhere(Action::Earlier, &[Key::Char('[')], ("back in time", 9), "go back in time, one sample"),
     everywhere(Action::Later, &[Key::Char(']')], HELP_ONLY, "go forward in time, one sample"),

@@ -1,5 +1,6 @@
 //! Output for people and programs outside the screen: text, JSON, the worker's log, and metrics over HTTP.
 
+pub(crate) mod common;
 pub mod doctor;
 mod figure;
 pub(crate) mod fleet;

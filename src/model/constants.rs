@@ -4,6 +4,8 @@ use chrono::TimeDelta;
 
 // Harm
 
+/// Fewer jobs of one type are no flood.
+pub(crate) const FLOOD_JOBS: u64 = 1_000;
 /// A queue without work for this long has stopped. A deploy or a restart takes less.
 pub(crate) const STOPPED_AFTER_S: f64 = 300.0;
 /// A locked table pages after this time. Nobody can help with a migration that's over sooner.

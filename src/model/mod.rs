@@ -35,6 +35,7 @@ pub(crate) use actions::deed::{Deed, OwnDeed, Resumed};
 pub(crate) use actions::drain::{
     AwaitedJobs, DrainProgress, DueType, DueTypes, FailedRuns, LeftOut, UnrecordedFailure,
 };
+pub(crate) use jobs::common::{CommonJobs, Likeness, SharedTrait};
 pub(crate) use jobs::job_list::{SearchProgress, Sums};
 pub(crate) use jobs::job_match::ColumnValue;
 pub(crate) use jobs::payloads::Payloads;
@@ -58,8 +59,10 @@ pub(crate) use values::moment::{clock_span, end_after, start_before};
 pub(crate) use workers::row_locks::{RetakenJob, RowLocks};
 #[cfg_attr(feature = "internals", visibility::make(pub))]
 pub(crate) use {
+    actions::delay::Delay,
     actions::drain::{ColumnChange, DrainEvent, FirstJob, LikelyHarm, WorkReview},
     actions::{operation::*, table_reading::*},
+    jobs::burst::{Burst, Flood},
     jobs::job_list::{JobList, JobQuery},
     jobs::job_match::JobMatch,
     messages::{intent::*, message::*},

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::Stopper;
 use super::undo_file::UndoWriter;
-use crate::model::{ActionEvent, Ended, Message, MessageSink, ShownJob, Trouble};
+use crate::model::{ActionEvent, Ended, JobAction, Message, MessageSink, ShownJob, Trouble};
 use crate::postgres::{Error, Session, sqlstate};
 use crate::queue::{Aim, Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
@@ -50,7 +50,7 @@ pub(super) struct Saving {
 /// What a batch does to its jobs.
 pub(super) enum Writer<'a> {
     Plain,
-    /// A give-up that can be undone.
+    /// A give-up or a postponement that can be undone.
     Saving(&'a mut Saving),
     /// The undo of some of these jobs.
     Restoring(&'a UndoPlan, &'a [Restorable<'a>]),
@@ -102,7 +102,8 @@ impl Batches<'_> {
     /// The sizes of the jobs' saved values, by version. They only choose the batches, so a read that fails is no error.
     async fn saved_bytes(self, aim: Aim, writer: &Writer<'_>, jobs: &[ShownJob]) -> HashMap<String, usize> {
         match writer {
-            Writer::Saving(saving) if jobs.len() > 1 => {
+            // A postponement saves only times.
+            Writer::Saving(saving) if jobs.len() > 1 && saving.plan.action == JobAction::GiveUp => {
                 self.queue.saved_bytes(self.session, aim, &saving.plan, jobs).await.unwrap_or_default()
             }
             Writer::Restoring(_, all) => {

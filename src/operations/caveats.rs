@@ -64,7 +64,9 @@ pub(super) async fn add_exceptions(
     }
     let mut found = Exceptions::default();
     let mut checked = 0;
-    for jobs in preview.jobs.chunks(FORESEEN) {
+    // A postponement names each unique job.
+    let at_once = if action == JobAction::Postpone { usize::MAX } else { FORESEEN };
+    for jobs in preview.jobs.chunks(at_once) {
         let fates = queue.foresee(session, action, jobs).await?;
         for foreseen in &fates {
             found.count(&foreseen.fate);

@@ -3,15 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use chrono::{DateTime, Local, TimeDelta, Utc};
+use chrono::{DateTime, Local, Utc};
 
 use super::batches::NAMED;
 use crate::model::{Burst, JobMatch, Preview};
 use crate::queue::Matched;
 use crate::text::{count, counted};
-
-/// A stretch of time belongs to a burst if it has this share of the jobs of the busiest one.
-const BURST_SHARE: f64 = 0.1;
 
 /// Sets the preview's facts about its jobs, and its burst.
 pub(super) fn add_facts(preview: &mut Preview, jobs: &[Matched], only: &JobMatch, now: DateTime<Utc>) {
@@ -59,32 +56,9 @@ pub(super) fn add_types<'a>(preview: &mut Preview, types: impl Iterator<Item = &
     }
 }
 
-/// The burst in which most of the jobs were added, but not all. `times` are sorted.
+/// Narrowing to a burst that has all the jobs would change nothing.
 fn find_burst(times: &[DateTime<Utc>]) -> Option<Burst> {
-    times.first()?;
-    let middle_half = times[times.len() * 3 / 4] - times[times.len() / 4];
-    let stretch_s = (middle_half.num_seconds() / 4).max(1);
-    let stretch_of = |at: &DateTime<Utc>| at.timestamp().div_euclid(stretch_s);
-    let mut counts: BTreeMap<i64, usize> = BTreeMap::new();
-    for at in times {
-        *counts.entry(stretch_of(at)).or_default() += 1;
-    }
-    let (&busiest, &most) = counts.iter().max_by_key(|(_, jobs)| **jobs)?;
-    let is_busy =
-        |stretch: &i64| counts.get(stretch).is_some_and(|jobs| *jobs as f64 >= most as f64 * BURST_SHARE);
-    let from = (i64::MIN..=busiest).rev().take_while(is_busy).last()?;
-    let to = (busiest..).take_while(is_busy).last()?;
-    let start = times.partition_point(|at| stretch_of(at) < from);
-    let end = times.partition_point(|at| stretch_of(at) <= to);
-    let jobs = end - start;
-    if jobs == times.len() || jobs * 2 <= times.len() {
-        return None;
-    }
-    Some(Burst {
-        jobs: jobs as u64,
-        since: times[start],
-        before: times[end - 1] + TimeDelta::microseconds(1),
-    })
+    Burst::among(times).filter(|burst| burst.jobs < times.len() as u64)
 }
 
 /// Sets the burst apart from the other jobs. `times` are sorted.
@@ -111,6 +85,8 @@ fn added(
 
 #[cfg(test)]
 mod tests {
+    use chrono::TimeDelta;
+
     use super::*;
 
     fn described(seconds: impl IntoIterator<Item = i64>) -> String {

@@ -1,4 +1,4 @@
-//! Release, retry, give up and run now: the steps that every set of jobs goes through.
+//! Release, retry, give up, postpone and run now: the steps that every set of jobs goes through.
 
 use std::collections::BTreeSet;
 
@@ -8,9 +8,11 @@ use tokio::join;
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
     Operator, careful_retry, caveats, command, hidden_jobs, listed, matching, one_job, operator_name,
-    release, running_jobs, undo, unknowns,
+    postponement, release, running_jobs, undo, unknowns,
 };
-use crate::model::{Consent, Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
+use crate::model::{
+    Consent, Delay, Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which,
+};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError, WriteReview};
@@ -23,6 +25,7 @@ impl Operator {
         action: JobAction,
         asked: &Which,
         consent: &Consent,
+        delay: Delay,
     ) -> Result<Preview, QueueError> {
         let (options, audit) = ((self.options)(name), self.audit.clone());
         let (session, queue) = self.open_queue(name).await?;
@@ -40,6 +43,7 @@ impl Operator {
             action,
             which: asked.clone(),
             consent: consent.clone(),
+            delay,
         };
         let (effect, details) = split_effect(queue.case(case).effect.as_deref().unwrap_or_default());
         let mut preview = Preview::new(operation, "", effect);
@@ -90,6 +94,9 @@ impl Operator {
         if may_hide_jobs {
             hidden_jobs::add_to(&mut preview, &which);
         }
+        if action == JobAction::Postpone && preview.refusal.is_none() {
+            Box::pin(postponement::plan(scene, &mut preview, delay)).await?;
+        }
         if preview.refusal.is_some() {
             return Ok(preview);
         }
@@ -122,12 +129,15 @@ impl Operator {
         }
         if action == JobAction::GiveUp {
             preview.warnings.extend(running_jobs::warnings(queue, &preview));
-            let limit = undo::limit(queue, audit.is_some()).filter(|_| saves_any(queue, &preview));
-            preview.warnings.extend(limit.map(|limit| caveats::sentence(&limit)));
             if which.filter().is_some() {
                 preview.ask_to_type();
             }
         }
+        if action.puts_aside() && saves_any(queue, &preview) {
+            let limit = undo::limit(queue, action, audit.is_some());
+            preview.warnings.extend(limit.map(|limit| caveats::sentence(&limit)));
+        }
+        let options = postponement::options(preview.delay.unwrap_or_default()) + &options;
         let options = if consent.allows_unknown { format!(" --allow-unknown{options}") } else { options };
         preview.command = command::of(action, &which, &preview, last_added, &options);
         Ok(preview)
@@ -145,12 +155,12 @@ impl Operator {
         let (stopper, sink) = (self.stopper(), self.sink.clone());
         let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let mut saving = None;
-        if action == JobAction::GiveUp {
+        if action.puts_aside() {
             let queue = self.open_queue(name).await?.1;
-            if queue.has_undo() && saves_any(queue, preview) {
-                saving = self.begin_saving(name, preview).await?;
+            if queue.has_undo(action) && saves_any(queue, preview) {
+                saving = self.begin_saving(name, action, preview).await?;
             } else {
-                self.save_empty_give_up(name).await?;
+                self.save_empty_undo(name, action).await?;
             }
         }
         let (session, queue) = self.open_queue(name).await?;
@@ -181,6 +191,9 @@ impl Operator {
             ended.text += &format!("; {}", one_job::REPEAT_GIVE_UP);
         }
         ended.text += tally.wake_up_text();
+        if tally.done > 0 {
+            ended.text.extend(postponement::last_due(preview).map(|last| format!("; {last}")));
+        }
         if let Some(left_out) = &preview.left_out {
             ended.text += &format!("; {left_out}");
         }
@@ -190,10 +203,10 @@ impl Operator {
         if let Some(saving) = saving {
             saving.finish(&tally, &options, &mut ended).await;
         }
-        if action == JobAction::GiveUp
+        if action.puts_aside()
             && tally.done > 0
             && saves_any(queue, preview)
-            && let Some(limit) = undo::limit(queue, has_folder)
+            && let Some(limit) = undo::limit(queue, action, has_folder)
         {
             ended.text += &format!("; {limit}");
         }

@@ -14,7 +14,7 @@ use crate::text::did_you_mean;
 
 const MAX_JOBS: i64 = ids::MAX_JOBS as i64;
 
-/// For a give-up, returns when the last of the jobs was added.
+/// For a give-up or a postponement, returns when the last of the jobs was added.
 pub(super) async fn preview(
     scene: Scene<'_>,
     preview: &mut Preview,
@@ -25,7 +25,7 @@ pub(super) async fn preview(
     examples::add_facts(preview, &found.jobs, only, now);
     let more = found.more;
     let mut last_added = None;
-    if action != JobAction::GiveUp {
+    if !action.puts_aside() {
         preview.burst = None;
     } else if found.jobs.iter().all(|job| job.added.is_some()) {
         last_added = found.jobs.iter().filter_map(|job| job.added).max();

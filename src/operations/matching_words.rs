@@ -129,9 +129,11 @@ fn noun(action: JobAction, only: &JobMatch) -> &'static str {
         JobAction::Release => "expired lease",
         JobAction::Retry if only.cancelled && !only.careful => "failed or cancelled job",
         JobAction::Retry => "failed job",
-        JobAction::GiveUp if only.state == Some(JobState::Ready) => "ready job",
-        JobAction::GiveUp if only.state == Some(JobState::Scheduled) => "scheduled job",
-        JobAction::GiveUp => "waiting job",
+        JobAction::GiveUp | JobAction::Postpone if only.state == Some(JobState::Ready) => "ready job",
+        JobAction::GiveUp | JobAction::Postpone if only.state == Some(JobState::Scheduled) => {
+            "scheduled job"
+        }
+        JobAction::GiveUp | JobAction::Postpone => "waiting job",
         JobAction::RunNow if only.state == Some(JobState::Blocked) => "blocked job",
         JobAction::RunNow => "scheduled job",
     }

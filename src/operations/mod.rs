@@ -19,6 +19,7 @@ mod near_misses;
 mod one_job;
 mod own_columns;
 mod pauses;
+mod postponement;
 mod release;
 mod running_jobs;
 mod sessions;
@@ -184,8 +185,8 @@ impl Operator {
             *queues = None;
         }
         let mut preview = match operation {
-            Operation::Jobs { queue, action, which, consent } => {
-                self.preview_jobs(queue, *action, which, consent).await
+            Operation::Jobs { queue, action, which, consent, delay } => {
+                self.preview_jobs(queue, *action, which, consent, *delay).await
             }
             Operation::Wake { queue } => self.preview_wake(queue).await,
             Operation::Pause { queue, job_type, on } => self.preview_pause(queue, job_type, *on).await,

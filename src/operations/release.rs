@@ -121,6 +121,7 @@ mod tests {
                 action: JobAction::Release,
                 which,
                 consent: Default::default(),
+                delay: Default::default(),
             },
             "",
             "",
@@ -135,6 +136,7 @@ mod tests {
                 version: String::new(),
                 state: None,
                 traits: None,
+                new_due: None,
             });
             let may_be_live = letter.eq_ignore_ascii_case(&'l').then(|| "live".to_owned());
             release.leases.push(HeldLease { id, may_be_live, ..HeldLease::default() });

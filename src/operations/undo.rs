@@ -1,4 +1,4 @@
-//! The way back from a give-up: it saves each batch in a file, and an undo restores the jobs from there.
+//! The way back from a give-up or a postponement: it saves each batch in a file, and an undo restores the jobs from there.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -14,9 +14,31 @@ use crate::queue::profile::ActionCase;
 use crate::queue::{Audit, Change, Queue, QueueError, TableIdentity, UndoColumns};
 use crate::text::{ago, clean, counted, quote_shell};
 
+/// How an undo speaks of the action that it takes back.
+struct Words {
+    noun: &'static str,
+    verb: &'static str,
+    effect: &'static str,
+    without_jobs: &'static str,
+}
+
+const OF_GIVE_UP: Words = Words {
+    noun: "give-up",
+    verb: "gave up",
+    effect: "Each job gets back its state, due time, attempts and error.",
+    without_jobs: "this give-up changed no waiting job, and a running job gets no undo",
+};
+
+const OF_POSTPONEMENT: Words = Words {
+    noun: "postponement",
+    verb: "postponed",
+    effect: "Each job gets back its due time.",
+    without_jobs: "this postponement changed no job",
+};
+
 /// What a person must know about the way back from a give-up. `None` if it's open for as long as they like.
-pub(super) fn limit(queue: &Queue, has_folder: bool) -> Option<String> {
-    if !queue.has_undo() {
+pub(super) fn limit(queue: &Queue, action: JobAction, has_folder: bool) -> Option<String> {
+    if !queue.has_undo(action) {
         return Some(format!(
             "pgwake can't undo this in {}'s tables",
             queue.library_name().unwrap_or("the application")
@@ -25,11 +47,11 @@ pub(super) fn limit(queue: &Queue, has_folder: bool) -> Option<String> {
     if !has_folder {
         return Some("pgwake can't undo this, because it has no folder for its files".to_owned());
     }
-    if let Some(deadline) = queue.undo_deadline() {
+    if let Some(deadline) = queue.undo_deadline().filter(|_| action == JobAction::GiveUp) {
         return Some(format!("an undo must come in time: {deadline}"));
     }
     queue
-        .why_undo_needs_same_rows()
+        .why_undo_needs_same_rows(action)
         .map(|why| format!("an undo must come before the table is rewritten, because {why}"))
 }
 
@@ -48,8 +70,9 @@ impl Saving {
         }
         if let lost @ 1.. = tally.done.saturating_sub(self.jobs + self.kept_open + self.running) {
             let lost = counted(lost, "job");
+            let done = self.plan.action.done();
             ended.text +=
-                &format!("; pgwake can't undo this for {lost}, which it didn't find given up afterwards");
+                &format!("; pgwake can't undo this for {lost}, which it didn't find {done} afterwards");
         }
         if self.jobs == 0 && !is_in_doubt {
             return;
@@ -70,12 +93,17 @@ impl Saving {
 }
 
 impl Operator {
-    /// Leaves a file for a give-up that has no job to save. Otherwise the newest file would be that of an older give-up.
-    pub(crate) async fn save_empty_give_up(&mut self, name: &str) -> Result<(), QueueError> {
+    /// Leaves a file for an action that has no job to save. Otherwise the newest file would be that of an older one.
+    pub(crate) async fn save_empty_undo(
+        &mut self,
+        name: &str,
+        action: JobAction,
+    ) -> Result<(), QueueError> {
         let Some(audit_file) = self.audit.clone() else { return Ok(()) };
         let address = self.conninfo.address();
         let (session, queue) = self.open_queue(name).await?;
-        let header = UndoHeader::new(address, name, queue.identity(session).await?, UndoColumns::default());
+        let header =
+            UndoHeader::new(action, address, name, queue.identity(session).await?, UndoColumns::default());
         UndoWriter::create(&audit_file, &header)?.finish(0);
         Ok(())
     }
@@ -84,16 +112,19 @@ impl Operator {
     pub(super) async fn begin_saving(
         &mut self,
         name: &str,
+        action: JobAction,
         preview: &Preview,
     ) -> Result<Option<Saving>, QueueError> {
         let Some(audit_file) = self.audit.clone() else { return Ok(None) };
         let address = self.conninfo.address();
         let (session, queue) = self.open_queue(name).await?;
-        let plan = queue.plan_undo(session, None).await?;
-        let has_coarse_time = queue.why_undo_needs_same_rows().is_none() && !plan.has_fine_time();
-        let header = UndoHeader::new(address, name, queue.identity(session).await?, plan.columns());
+        let plan = queue.plan_undo(session, action, None).await?;
+        let has_coarse_time = action == JobAction::GiveUp
+            && queue.why_undo_needs_same_rows(action).is_none()
+            && !plan.has_fine_time();
+        let header = UndoHeader::new(action, address, name, queue.identity(session).await?, plan.columns());
         let file = UndoWriter::create(&audit_file, &header)?;
-        let mut line = Line::new(&header.address, name, JobAction::GiveUp.word());
+        let mut line = Line::new(&header.address, name, action.word());
         line.what.clone_from(&preview.target);
         line.outcome = format!("started; the jobs are saved in {}", file.path.display());
         self.write_audit(&[line]);
@@ -110,16 +141,17 @@ impl Operator {
         let address = self.conninfo.address();
         let (session, queue) = self.open_queue(name).await?;
         ensure_same_table(&file.header, &queue.identity(session).await?, &address, same_database)?;
+        let action = file.header.action;
+        let words = if action == JobAction::Postpone { OF_POSTPONEMENT } else { OF_GIVE_UP };
         if let Some(why) = queue
-            .case_refusal(ActionCase::GiveUp)
-            .or_else(|| limit(queue, true).filter(|_| !queue.has_undo()))
+            .case_refusal(ActionCase::of(action, None))
+            .or_else(|| limit(queue, action, true).filter(|_| !queue.has_undo(action)))
         {
             return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
         let operation = Operation::Undo { queue: name.to_owned(), file: path.to_owned(), same_database };
-        let mut preview =
-            Preview::new(operation, "", "Each job gets back its state, due time, attempts and error.");
-        let plan = queue.plan_undo(session, Some(&file.header.columns)).await?;
+        let mut preview = Preview::new(operation, "", words.effect);
+        let plan = queue.plan_undo(session, file.header.action, Some(&file.header.columns)).await?;
         let mut never_committed = 0;
         let mut were_running = 0;
         let mut seen = HashSet::new();
@@ -139,7 +171,7 @@ impl Operator {
         }
         let since = ago((chrono::Utc::now() - file.header.at).as_seconds_f64());
         let jobs = counted(preview.jobs.len() as u64, "job");
-        preview.target = format!("{jobs} that {} gave up {since}", clean(&file.header.operator));
+        preview.target = format!("{jobs} that {} {} {since}", clean(&file.header.operator), words.verb);
         preview.warnings = caveats::untrusted_code(session, queue).await?;
         if were_running > 0 {
             preview
@@ -158,18 +190,19 @@ impl Operator {
             reasons.insert(
                 0,
                 format!(
-                    "{} left alone: changed or deleted since the give-up{hidden}",
-                    counted(others, "job")
+                    "{} left alone: changed or deleted since the {}{hidden}",
+                    counted(others, "job"),
+                    words.noun
                 ),
             );
         }
         preview.left_out = (!reasons.is_empty()).then(|| reasons.join("; "));
         if preview.jobs.is_empty() {
             let no_jobs = match file.header.jobs {
-                Some(_) => "this give-up changed no waiting job, and a running job gets no undo",
-                None => "the give-up ended before it changed a job",
+                Some(_) => words.without_jobs.to_owned(),
+                None => format!("the {} ended before it changed a job", words.noun),
             };
-            let why = preview.left_out.as_deref().unwrap_or(no_jobs);
+            let why = preview.left_out.as_ref().unwrap_or(&no_jobs);
             preview.refusal = Some(format!("nothing to restore; {why}"));
         }
         preview.warnings.extend(preview.left_out.iter().map(|others| format!("{others}.")));
@@ -189,7 +222,7 @@ impl Operator {
         let (stopper, sink, address) = (self.stopper(), self.sink.clone(), self.conninfo.address());
         let (session, queue) = self.open_queue(name).await?;
         ensure_same_table(&file.header, &queue.identity(session).await?, &address, same_database)?;
-        let plan = queue.plan_undo(session, Some(&file.header.columns)).await?;
+        let plan = queue.plan_undo(session, file.header.action, Some(&file.header.columns)).await?;
         let change =
             Change { action: JobAction::Retry, many: true, live: false, wake: true, audit: &audit };
         let batches = Batches { session, queue, stopper: &stopper, sink: &*sink };

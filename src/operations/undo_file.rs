@@ -1,4 +1,4 @@
-//! The file in which a give-up saves its jobs: a line of JSON that says where they are, and then one for each batch.
+//! The file in which a give-up or a postponement saves its jobs: a line of JSON that says where they are, and then one for each batch.
 //!
 //! When the give-up ends, it puts the number of its jobs into the first line. That tells a file that was cut from one
 //! whose give-up was killed. Format 1 has neither that number, nor the marks by which rows are recognized.
@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::ids::MAX_JOBS;
 use super::operator_name;
 use crate::config::open_private_log;
+use crate::model::JobAction;
 use crate::postgres::Error;
 use crate::queue::{SavedBatch, TableIdentity, UndoColumns};
 use crate::text::{Decoded, clean, count, counted, decoded};
@@ -31,6 +32,8 @@ const JOBS_WIDTH: usize = 12;
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct UndoHeader {
     pgwake_undo: u32,
+    #[serde(default = "give_up")]
+    pub action: JobAction,
     pub at: DateTime<Utc>,
     pub operator: String,
     /// How pgwake had reached the database.
@@ -45,11 +48,22 @@ pub(crate) struct UndoHeader {
     pub jobs: Option<u64>,
 }
 
+fn give_up() -> JobAction {
+    JobAction::GiveUp
+}
+
 impl UndoHeader {
-    pub(super) fn new(address: String, queue: &str, identity: TableIdentity, columns: UndoColumns) -> Self {
+    pub(super) fn new(
+        action: JobAction,
+        address: String,
+        queue: &str,
+        identity: TableIdentity,
+        columns: UndoColumns,
+    ) -> Self {
         let queue = queue.to_owned();
         Self {
             pgwake_undo: VERSION,
+            action,
             at: Utc::now(),
             operator: operator_name(),
             address,
@@ -71,7 +85,8 @@ pub(super) struct UndoWriter {
 impl UndoWriter {
     /// Creates the file beside the audit file, or else in the folder for temporary files.
     pub(super) fn create(audit_file: &Path, header: &UndoHeader) -> Result<Self, Error> {
-        let name = format!("given-up-{}-{}.undo", header.at.format("%Y%m%d-%H%M%S%3f"), std::process::id());
+        let done = header.action.done().replace(' ', "-");
+        let name = format!("{done}-{}-{}.undo", header.at.format("%Y%m%d-%H%M%S%3f"), std::process::id());
         let path = audit_file.with_file_name(&name);
         // A log can only be appended to.
         let file = open_private_log(&path).and_then(|_| File::options().write(true).open(&path));

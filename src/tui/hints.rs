@@ -162,7 +162,9 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
                 || app.selected_problem().is_some_and(|row| row.summary.offers(Action::Pause))
         }
         Action::Pause => app.list() != List::Leases && app.selected_type().is_some(),
-        Action::Payload => matches!(app.list(), List::Jobs | List::Leases),
+        Action::Payload => {
+            matches!(app.list(), List::Jobs | List::Leases) || app.row_has(JobAction::GiveUp)
+        }
         Action::NextList => {
             app.screen() == Screen::Overview
                 || matches!(app.list(), List::Types | List::Recurring | List::Causes)
@@ -172,10 +174,11 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         // The session of a problem's row is idle.
         Action::CancelQuery => app.list() == List::Sessions,
         Action::Job(JobAction::Release) if leads_with_both_keys(ui) => true,
-        // The top row shows these keys.
+        // The top row shows these keys. Beside a flood, it has only the one that postpones.
+        Action::Job(JobAction::GiveUp) if app.goes_to_top_problem(JobAction::Postpone) => true,
         Action::Job(action) if app.goes_to_top_problem(action) => false,
         Action::Terminate => matches!(app.list(), List::Sessions | List::Problems),
-        Action::GiveUpAll | Action::RunAllNow => {
+        Action::GiveUpAll | Action::PostponeAll | Action::RunAllNow => {
             let action = binding.action.on_whole_list();
             app.jobs().iter().any(|job| action.is_some_and(|action| action.applies_to(job.state)))
         }
@@ -219,6 +222,11 @@ fn belongs_in_bar(ui: Ui<'_>, action: Action) -> bool {
             app.list() != List::Types
                 || app.selected_type().is_some_and(|line| app.type_mark(&line.job_type).is_some())
         }
+        Action::Job(JobAction::Postpone) => {
+            is_remedy()
+                || app.list() == List::Types && app.shows(Screen::Jobs)
+                || app.selected_trait().is_some()
+        }
         Action::Wake => app.shows(Screen::WakeUps) || is_remedy(),
         Action::Freeze => app.frozen_for(ui.now).is_some(),
         Action::Queues => app.is_in_fleet(),
@@ -257,6 +265,9 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         }
         Action::Job(JobAction::RunNow) if ui.app.list() != List::Jobs => (binding.short, 7),
         Action::Details if ui.app.list() == List::Causes => (binding.short, 1),
+        Action::Payload if ui.app.common_jobs().is_some() => ("hide", 2),
+        Action::Payload if !matches!(ui.app.list(), List::Jobs | List::Leases) => ("in common", 3),
+        Action::Open if ui.app.selected_trait().is_some() => ("find these", binding.rank),
         Action::Queues => ("back to the fleet", 1),
         Action::Worker if ui.app.live().worker.is_on() => ("stop draining", 2),
         Action::Worker if ui.app.live().awaited.is_some() => ("stop now", 2),

@@ -174,6 +174,7 @@ fn keys_act_on_the_selected_row_of_every_list() {
         action: JobAction::Release,
         which: running,
         consent: Default::default(),
+        delay: Default::default(),
     };
     assert_eq!(asked(&keys(&mut app, "r")), release);
 }

@@ -71,8 +71,13 @@ fn each_key_previews_its_operation_and_runs_it_exactly_once() {
     ] {
         let mut app = on_job(id);
         let which = Which::Job(id.into());
-        let operation =
-            Operation::Jobs { queue: "jobs".into(), action, which, consent: Default::default() };
+        let operation = Operation::Jobs {
+            queue: "jobs".into(),
+            action,
+            which,
+            consent: Default::default(),
+            delay: Default::default(),
+        };
         assert_eq!(keys(&mut app, key), [Intent::Preview(operation.clone())]);
         assert_eq!(keys(&mut app, "\ny"), [], "nothing is known about it yet");
         let other = Operation::Wake { queue: "jobs".into() };
@@ -139,6 +144,7 @@ fn releasing_a_live_lease_needs_its_job_id_typed() {
         action: JobAction::Release,
         which,
         consent: Default::default(),
+        delay: Default::default(),
     };
     assert_eq!(shown.operation, release);
     assert_eq!(keys(&mut app, "\ny\nq\n"), []);
@@ -159,6 +165,7 @@ fn releasing_all_leases_of_a_worker_needs_its_name_typed() {
         action: JobAction::Release,
         which,
         consent: Default::default(),
+        delay: Default::default(),
     };
     assert_eq!(shown.operation, release);
     assert_eq!(keys(&mut app, "mail-worker-\n"), []);
@@ -377,6 +384,7 @@ fn job_keys_take_the_jobs_of_the_selected_type_cause_or_worker() {
             action,
             which: Which::All(only),
             consent: Default::default(),
+            delay: Default::default(),
         };
         assert_eq!(asked(&keys(&mut busy(), pressed)), expected, "{pressed}");
     }

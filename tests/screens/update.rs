@@ -394,6 +394,7 @@ fn the_sort_order_and_the_selected_lease_survive_new_samples() {
         action: JobAction::Release,
         which,
         consent: Default::default(),
+        delay: Default::default(),
     };
     assert_eq!(asked(&keys(&mut app, "r")), release);
 }

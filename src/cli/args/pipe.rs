@@ -11,9 +11,9 @@ use crate::model::jobs::search_terms::SearchTerms;
 use crate::text::{clean, quote_shell, without_secrets};
 
 pub(super) const OF_LISTS: [&str; 2] = ["find", "since"];
-const ACTIONS: [JobAction; 4] =
-    [JobAction::Release, JobAction::Retry, JobAction::GiveUp, JobAction::RunNow];
-const ONLY_OF_ACTION: [&str; 5] = ["live", "cancelled", "dry-run", "yes", "reason"];
+const ACTIONS: [JobAction; 5] =
+    [JobAction::Release, JobAction::Retry, JobAction::GiveUp, JobAction::Postpone, JobAction::RunNow];
+const ONLY_OF_ACTION: [&str; 7] = ["by", "over", "live", "cancelled", "dry-run", "yes", "reason"];
 /// An action on ids has no use for these.
 const LEFT_OUT: [&str; 2] = ["all", "careful"];
 
@@ -87,7 +87,7 @@ fn choice_of(action: JobAction, matches: &ArgMatches) -> Vec<String> {
         JobAction::Retry if matches.get_flag("cancelled") => find = format!("failed cancelled {find}"),
         JobAction::Retry => options.extend(["--state", "failed"]),
         JobAction::RunNow => options.extend(["--state", "scheduled"]),
-        JobAction::GiveUp => find = format!("waiting {find}"),
+        JobAction::GiveUp | JobAction::Postpone => find = format!("waiting {find}"),
     }
     let mut list = Vec::new();
     if !find.is_empty() {

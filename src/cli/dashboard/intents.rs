@@ -163,6 +163,7 @@ impl IntentRunner {
                     Intent::Jobs { .. }
                     | Intent::StopSearch
                     | Intent::Job { .. }
+                    | Intent::Common { .. }
                     | Intent::Payloads { .. } => &reads,
                     Intent::Run(ref preview) if preview.is_careful() => &retries,
                     Intent::Preview(_) | Intent::Run(_) => &actions,

@@ -61,7 +61,7 @@ pub struct OperationArgs {
     /// Ids of the jobs. "-" reads up to 100,000 from standard input, one on each line.
     #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "column", "older_than", "state", "ended_since", "ended_before"])]
     pub ids: Vec<String>,
-    /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
+    /// All eligible jobs: failed (retry), waiting (give-up, postpone), scheduled (run-now), or with an expired lease (release).
     #[arg(long)]
     pub all: bool,
     /// Release all jobs whose lease has expired.
@@ -97,6 +97,19 @@ pub struct OperationArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(group = clap::ArgGroup::new("delay").required(true).multiple(true))]
+pub(super) struct PostponeArgs {
+    /// Make the jobs due this long from now, such as 30m.
+    #[arg(long, value_name = "TIME", value_parser = parse_long_time, group = "delay")]
+    pub(super) by: Option<Duration>,
+    /// Spread the jobs evenly over this time, such as 2h, so that they don't come back as a flood. It begins after --by.
+    #[arg(long, value_name = "TIME", value_parser = parse_long_time, group = "delay")]
+    pub(super) over: Option<Duration>,
+    #[command(flatten)]
+    pub(super) jobs: OperationArgs,
+}
+
+#[derive(Debug, Args)]
 pub struct PauseArgs {
     /// Type of the jobs.
     #[arg(value_name = "TYPE", required_unless_present = "all", conflicts_with = "all", value_parser = NonEmptyStringValueParser::new())]
@@ -114,7 +127,7 @@ pub struct PauseArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct UndoArgs {
-    /// The file that the give-up printed.
+    /// The file that the give-up or the postponement printed.
     #[arg(value_name = "FILE")]
     pub(super) file: PathBuf,
     /// This is the give-up's database, although it has moved to another server, as by pg_upgrade.
@@ -126,9 +139,9 @@ pub(super) struct UndoArgs {
     /// Don't ask for confirmation.
     #[arg(long)]
     pub(super) yes: bool,
-    /// Reason, for the audit log.
-    #[arg(long, default_value = "undo of a give-up")]
-    pub(super) reason: String,
+    /// Reason, for the audit log. By default, it says what's undone.
+    #[arg(long)]
+    pub(super) reason: Option<String>,
 }
 
 impl Choice {

@@ -42,6 +42,9 @@ pub(super) struct ListArgs {
     /// Print only the ids, one on each line, for an action that reads them with "-".
     #[arg(long, conflicts_with_all = ["json", "payload"])]
     ids: bool,
+    /// Print what the waiting ones have in common: values of payload fields and of columns, from about 1,000 jobs.
+    #[arg(long, conflicts_with_all = ["ids", "payload", "limit", "expired"])]
+    common: bool,
 }
 
 impl ListArgs {
@@ -51,6 +54,7 @@ impl ListArgs {
             || self.since.is_some()
             || self.expired
             || self.ids
+            || self.common
             || self.limit.is_some()
             || self.choice.jobs() != JobMatch::default()
     }
@@ -114,6 +118,9 @@ pub(super) async fn run(
         }
         find::narrowed(only, &query.clone().unwrap_or_default(), now)
     };
+    if args.common {
+        return Box::pin(super::common::run(&session, &queues, chosen, json)).await;
+    }
     for queue in &queues {
         match Box::pin(search(&session, queue, args, &chosen(queue), now)).await {
             Ok(mut listed) => {

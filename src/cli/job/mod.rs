@@ -1,6 +1,7 @@
 //! `pgwake job`: finds a job, explains why it doesn't run, and shows what happened to it. Its commands act on jobs.
 
 mod arguments;
+mod common;
 mod failures;
 mod find;
 mod leases;
@@ -57,13 +58,15 @@ enum JobCommand {
     Retry(operation::OperationArgs),
     /// Take waiting jobs out of the queue: as cancelled, failed or archived, whichever the queue has.
     GiveUp(operation::OperationArgs),
+    /// Make waiting jobs due later, such as a flood. They keep their order and their attempts.
+    Postpone(arguments::PostponeArgs),
     /// Make scheduled jobs due now.
     RunNow(operation::OperationArgs),
     /// Keep workers from claiming jobs of a type, or of a whole queue.
     Pause(operation::PauseArgs),
     /// Let workers claim the jobs of a paused type or queue again.
     Resume(operation::PauseArgs),
-    /// Put back the jobs of a give-up as they were, unless they have changed since.
+    /// Put back the jobs of a give-up or a postponement as they were, unless they have changed since.
     Undo(arguments::UndoArgs),
 }
 
@@ -75,6 +78,7 @@ async fn run_command(connect: &Connect, command: JobCommand) -> Outcome {
         JobCommand::Retry(args) => operation::run(connect, JobAction::Retry, args).await,
         JobCommand::GiveUp(args) => operation::run(connect, JobAction::GiveUp, args).await,
         JobCommand::RunNow(args) => operation::run(connect, JobAction::RunNow, args).await,
+        JobCommand::Postpone(args) => operation::postpone(connect, args).await,
         JobCommand::Pause(args) => operation::pause(connect, true, args).await,
         JobCommand::Resume(args) => operation::pause(connect, false, args).await,
         JobCommand::Undo(args) => operation::undo(connect, args).await,

@@ -1,4 +1,4 @@
-//! `pgwake job release`, `retry`, `give-up`, `undo`, `run-now`, `pause` and `resume`, with the dashboard's safeguards.
+//! `pgwake job release`, `retry`, `give-up`, `postpone`, `undo`, `run-now`, `pause` and `resume`, with the dashboard's safeguards.
 
 use std::io::{BufRead, IsTerminal, Write};
 use std::path::Path;
@@ -16,13 +16,28 @@ use crate::cli::{
     Connect, Failure, Options, Outcome, open_queues_to_change, print, print_err, print_warnings,
 };
 use crate::model::{
-    ActionEvent, Consent, Ended, JobAction, Message, MessageSink, Operation, Preview, Which,
+    ActionEvent, Consent, Delay, Ended, JobAction, Message, MessageSink, Operation, Preview, Which,
 };
 use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
 use crate::text::{clean, count, counted, quote_shell};
 
-pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: OperationArgs) -> Outcome {
+pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, args: OperationArgs) -> Outcome {
+    change_jobs(connect, action, args, Delay::default()).await
+}
+
+pub(super) async fn postpone(connect: &Connect, args: super::arguments::PostponeArgs) -> Outcome {
+    let delay =
+        Delay { by: args.by.unwrap_or_default(), over: args.over.unwrap_or_default(), spare_per_job: None };
+    change_jobs(connect, JobAction::Postpone, args.jobs, delay).await
+}
+
+async fn change_jobs(
+    connect: &Connect,
+    action: JobAction,
+    mut args: OperationArgs,
+    delay: Delay,
+) -> Outcome {
     let command = action.command();
     args.complete_ids(&command)?;
     let which = args.which(&command, action)?;
@@ -32,6 +47,7 @@ pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: 
         action,
         which: which.clone(),
         consent: consent.clone(),
+        delay,
     };
     run_each(connect, action.word(), &args, Queues::With(&args.ids), operation).await
 }
@@ -56,6 +72,8 @@ pub(super) async fn undo(connect: &Connect, args: UndoArgs) -> Outcome {
         }
         saved => saved.map_err(Failure::usage)?,
     };
+    let undone = if saved.header.action == JobAction::Postpone { "postponement" } else { "give-up" };
+    let reason = reason.unwrap_or_else(|| format!("undo of a {undone}"));
     let args = OperationArgs { dry_run, yes, reason, ..OperationArgs::default() };
     let operation =
         |queue: &str| Operation::Undo { queue: queue.to_owned(), file: file.clone(), same_database };
@@ -281,11 +299,12 @@ impl Dialogue<'_> {
             } else {
                 ""
             };
-            if let Operation::Jobs { queue, action: JobAction::GiveUp, .. } = operation
+            if let Operation::Jobs { queue, action, .. } = operation
+                && action.puts_aside()
                 && args.yes
                 && !args.dry_run
             {
-                self.operator.save_empty_give_up(queue).await.map_err(|e| e.to_string())?;
+                self.operator.save_empty_undo(queue, *action).await.map_err(|e| e.to_string())?;
             }
             if preview.hidden_jobs.is_some() || preview.unknowns.held_back.is_some() {
                 return Err(Some(format!("{why}{live}")));

@@ -291,7 +291,7 @@ pub(super) fn ignored_rows(grounds: Grounds<'_>) -> Vec<Problem> {
             if !is_open || subject.is_empty() || facts.sample.ways.ignores_type(finding.name, subject) {
                 rows.push(Problem {
                     stage: Stage::Ignored,
-                    summary: row.summary.without(Remedy::GiveUp),
+                    summary: row.summary.without(Remedy::GiveUp).without(Remedy::Postpone),
                     ..row
                 });
             }
@@ -311,6 +311,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         advice: judged.advice,
         culprits: judged.culprits,
         is_flood: judged.is_flood,
+        may_postpone: judged.is_flood && judged.is_worked_on && facts.sample.ways.advises_postponing,
         is_shrinking: judged.is_shrinking,
         set: judged.set,
         waiting: judged.waiting,

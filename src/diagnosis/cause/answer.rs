@@ -4,9 +4,7 @@ use chrono::{DateTime, Utc};
 
 use crate::diagnosis::records::evidence::{BlockingSession, FirstFailures, Runs, Stall};
 use crate::diagnosis::records::record::{Wait, WorkRecord};
-
-/// Fewer jobs of one type are no flood.
-pub(super) const FLOOD_JOBS: u64 = 1_000;
+use crate::model::constants::FLOOD_JOBS;
 
 /// Why work is owed in one named queue, or in the table.
 #[derive(Clone, Debug, PartialEq)]

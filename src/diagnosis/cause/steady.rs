@@ -7,11 +7,12 @@
 
 use chrono::{DateTime, Utc};
 
-use super::answer::{Blame, Cause, FLOOD_JOBS, OtherProblem};
+use super::answer::{Blame, Cause, OtherProblem};
 use super::line::Line;
 use super::problems;
 use crate::diagnosis::records::evidence::Runs;
 use crate::model::Quality;
+use crate::model::constants::FLOOD_JOBS;
 use crate::model::constants::{LINGERS_S, SMALLEST_BACKLOG, STOPPED_AFTER_S};
 
 /// `found` is what the records show now.

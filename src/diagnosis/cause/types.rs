@@ -1,10 +1,10 @@
 //! The rows that blame a type or a named queue. What workers say they serve is a fact. All else waits until a job is late.
 
-use super::answer::{Blame, FLOOD_JOBS, InSlots};
+use super::answer::{Blame, InSlots};
 use super::line::Line;
 use crate::diagnosis::records::evidence::Runs;
 use crate::diagnosis::records::record::{Wait, WorkRecord};
-use crate::model::constants::{JUST_NOW_S, SKIPPED_TYPE, SLOWER, WAITS_S};
+use crate::model::constants::{FLOOD_JOBS, JUST_NOW_S, SKIPPED_TYPE, SLOWER, WAITS_S};
 
 const FLOOD_SHARE: f64 = 0.8;
 /// If this many times as many jobs arrive as get done, that's more than an overload.

@@ -21,7 +21,7 @@ finding! {
     folds: Folds::Under(|cause| cause.explains_waiting() || *cause == super::stopped::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
-    remedies: &[Remedy::GiveUp],
+    remedies: &[Remedy::Postpone, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

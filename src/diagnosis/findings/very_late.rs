@@ -27,7 +27,7 @@ finding! {
     }),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
-    remedies: &[Remedy::GiveUp],
+    remedies: &[Remedy::Postpone, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

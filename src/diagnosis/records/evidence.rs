@@ -1,6 +1,6 @@
 //! The parts of the records that say why jobs wait. No harm depends on them.
 
-use crate::model::{InAndOut, Quality, Slowed};
+use crate::model::{Flood, InAndOut, Quality, Slowed};
 
 /// The ready jobs of the table, or of one named queue.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -19,6 +19,8 @@ pub(crate) struct Pile {
     pub is_worked_off: bool,
     /// Such as `catching up, empty in ~4m`.
     pub direction: Option<String>,
+    /// That of the table. Its type may be in another queue.
+    pub flood: Option<Flood>,
 }
 
 /// What the jobs of one type have done lately. The times are seconds before the sample.

@@ -25,6 +25,7 @@ pub(super) fn of_table(facts: Facts<'_>, record: &WorkRecord) -> Pile {
         is_worked_off: is_backlog_shrinking(facts)
             && record.worked_off_in_s.is_none_or(|seconds| seconds <= WORKED_OFF_WITHIN_S),
         direction: direction(facts),
+        flood: sample.activity.flood.current().cloned(),
     }
 }
 
@@ -53,6 +54,7 @@ pub(super) fn of_queue(facts: Facts<'_>, record: &WorkRecord, queue: &Waiting<'_
         grows: Some(is_overloaded && record.worked_off_in_s.is_none()),
         is_worked_off: record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S),
         direction: record.worked_off_in_s.filter(|_| has_declined).map(describe_end),
+        flood: table.flood.clone(),
     }
 }
 

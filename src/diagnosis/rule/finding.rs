@@ -396,6 +396,8 @@ pub struct Judged {
     pub(in crate::diagnosis) is_over: bool,
     /// Whether its jobs are most of a very large backlog.
     pub(in crate::diagnosis) is_flood: bool,
+    /// Whether the jobs of that flood keep the workers busy.
+    pub(in crate::diagnosis) is_worked_on: bool,
     /// Whether its jobs are a backlog that will be gone within the hour.
     pub(in crate::diagnosis) is_shrinking: bool,
     /// Only for a harm.
@@ -448,6 +450,7 @@ impl Judged {
             is_elsewhere: false,
             is_over: false,
             is_flood: false,
+            is_worked_on: false,
             is_shrinking: false,
             by_queue: None,
             waiting: None,

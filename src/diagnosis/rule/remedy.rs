@@ -16,6 +16,7 @@ pub(crate) enum Remedy {
     Release,
     Retry,
     RunNow,
+    Postpone,
     GiveUp,
 }
 
@@ -29,6 +30,7 @@ impl Remedy {
             Self::Release => Action::Job(JobAction::Release),
             Self::Retry => Action::Job(JobAction::Retry),
             Self::RunNow => Action::Job(JobAction::RunNow),
+            Self::Postpone => Action::Job(JobAction::Postpone),
             Self::GiveUp => Action::Job(JobAction::GiveUp),
         }
     }

@@ -34,6 +34,8 @@ pub(crate) struct Summary {
     pub jobs_at_limit: u64,
     /// Whether the set is most of a very large backlog.
     pub is_flood: bool,
+    /// Whether that flood is being worked on, and its table lets it be put aside.
+    pub may_postpone: bool,
     /// Whether the workers are getting through the set, so that giving up isn't the first thing to do.
     pub is_shrinking: bool,
     /// Whether the jobs of the set can never succeed. Only they and a flood are worth giving up.
@@ -171,6 +173,7 @@ impl Summary {
         match remedy.key() {
             Action::Terminate => self.idle_session.is_some(),
             Action::Job(JobAction::GiveUp) => self.is_worth_giving_up(),
+            Action::Job(JobAction::Postpone) if !self.may_postpone => false,
             Action::Job(action) => self.jobs_for(action).is_some(),
             _ => true,
         }
@@ -186,7 +189,9 @@ impl Summary {
             Remedy::GiveUp => self.is_flood && !self.is_shrinking,
             // Before the fix, that would only use up attempts.
             Remedy::RunNow => !self.set.as_ref().is_some_and(|set| set.has_failed),
-            Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause => true,
+            Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause | Remedy::Postpone => {
+                true
+            }
         }
     }
 

@@ -1,23 +1,32 @@
 //! The words for a backlog: how large it is, and which way it goes. Those of a named queue never borrow another queue's rates.
 
+use chrono::{DateTime, FixedOffset, Utc};
+
 use super::{describe_queue, jobs_of, with_cause};
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::finding::Judged;
-use crate::model::InAndOut;
 use crate::model::constants::SENTENCE_CELLS;
+use crate::model::{Flood, InAndOut, Quality};
 use crate::text::{age, rate, width};
+
+const HALF_A_DAY_S: f64 = 43_200.0;
 
 /// Makes a bad finding's evidence of its backlog. `late` is a type that's beyond its own limit, in words.
 pub(in crate::diagnosis) fn with_backlog(cause: &Cause, judged: Judged, late: Option<String>) -> Judged {
     let mut evidence = Vec::from_iter(late);
     let way = describe_way(cause);
+    let burst = describe_burst(cause);
+    let does_burst_lead = burst.is_some() && matches!(cause.blame, Blame::Flood { .. } | Blame::Nobody);
+    evidence.extend(burst.clone().filter(|_| does_burst_lead));
     evidence.extend(size(cause, way.as_deref()));
+    evidence.extend(burst.filter(|_| !does_burst_lead));
     if let Some(way) = way {
         // The verdict's sentence has room for two facts. The first says most about the cause, and the second is the direction.
         let is_too_long = !fit_in_sentence(&evidence[0], &way);
         let is_first = match cause.blame {
             Blame::InSlots(_) | Blame::PassedOver { .. } | Blame::Slower(_) => true,
             Blame::Flood { .. } => false,
+            _ if does_burst_lead => false,
             _ => cause.record.named_queue.is_none() && (is_too_long || has_rates(cause)),
         };
         evidence.insert(usize::from(!is_first), way);
@@ -28,6 +37,31 @@ pub(in crate::diagnosis) fn with_backlog(cause: &Cause, judged: Judged, late: Op
         judged.title_of_cause.get_or_insert("falling behind");
     }
     judged
+}
+
+/// `16,321 sync jobs were added at 13:18`. It counts those that still wait.
+fn describe_burst(cause: &Cause) -> Option<String> {
+    let pile = &cause.record.pile;
+    let Flood { job_type, burst, is_cut, utc_offset_s } = pile.flood.as_ref()?;
+    let waiting = match cause.wait_of(Some(job_type)) {
+        Some(wait) => wait.jobs,
+        None if cause.record.named_queue.is_none() => pile.jobs,
+        None => return None,
+    };
+    let zone = FixedOffset::east_opt(*utc_offset_s)?;
+    let clock = |at: DateTime<Utc>| at.with_timezone(&zone).format("%H:%M");
+    let mut when = match (burst.before - burst.since).num_minutes() {
+        0 => format!("at {}", clock(burst.since)),
+        _ => format!("{}–{}", clock(burst.since), clock(burst.before)),
+    };
+    if cause.waited_s() >= HALF_A_DAY_S {
+        when = format!("on {} {when}", burst.since.with_timezone(&zone).format("%b %-d"));
+    }
+    let kind = if job_type.is_empty() { String::new() } else { format!("{job_type} ") };
+    Some(format!(
+        "{} {kind}jobs were added {when}",
+        Quality::of_list(*is_cut).count(burst.jobs.min(waiting))
+    ))
 }
 
 fn fit_in_sentence(first: &str, second: &str) -> bool {
@@ -76,8 +110,6 @@ fn describe_way(cause: &Cause) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use chrono::DateTime;
-
     use super::*;
     use crate::diagnosis::cause;
     use crate::diagnosis::harm::Harms;

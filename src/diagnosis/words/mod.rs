@@ -27,6 +27,7 @@ const MOST_MARKED: usize = 20;
 pub(in crate::diagnosis) fn with_cause(cause: &Cause, mut judged: Judged) -> Judged {
     judged.title_of_cause = title(cause);
     judged.is_flood = cause.is_flood();
+    judged.is_worked_on = matches!(cause.blame, Blame::Flood { .. });
     judged.waiting = waiting_jobs(cause);
     // A key keeps away from the jobs of other named queues. A type's name has its queue already.
     if let Some(set) = judged.set.as_mut().filter(|set| set.job_type.is_none()) {

@@ -16,7 +16,7 @@ pub(super) struct Taken<'a> {
 pub(super) fn taken_by_keys<'a>(assessment: &'a Assessment, world: &'a World) -> Vec<Taken<'a>> {
     let mut all = Vec::new();
     for row in assessment.problems.iter() {
-        for action in [JobAction::Release, JobAction::GiveUp, JobAction::Retry, JobAction::RunNow] {
+        for action in JobAction::ALL {
             let only = match row.summary.target(action) {
                 Some(Which::Job(id)) => JobMatch::with_ids(vec![id]),
                 Some(Which::All(only) | Which::Listed(only)) => only,

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::delay::Delay;
+use crate::model::Burst;
 use crate::model::text_enum::text_enum;
 use crate::model::{JobMatch, JobState, Session};
 
@@ -19,6 +21,8 @@ text_enum! {
         Retry = "retry",
         GiveUp = "give up",
         RunNow = "run now",
+        /// Moves the due time of a waiting job ahead.
+        Postpone = "postpone",
     }
 }
 
@@ -30,6 +34,7 @@ impl JobAction {
             Self::Retry => "retried",
             Self::GiveUp => "given up",
             Self::RunNow => "made due",
+            Self::Postpone => "postponed",
         }
     }
 
@@ -39,6 +44,7 @@ impl JobAction {
             Self::Retry => &[JobState::Failed, JobState::Cancelled],
             Self::GiveUp => &[JobState::Ready, JobState::Scheduled, JobState::Blocked],
             Self::RunNow => &[JobState::Scheduled],
+            Self::Postpone => &[JobState::Ready, JobState::Scheduled],
         }
     }
 
@@ -63,7 +69,12 @@ impl JobAction {
 
     /// Whether the action sends a wake-up, if the queue has a channel.
     pub fn wakes(self) -> bool {
-        self != Self::GiveUp
+        !self.puts_aside()
+    }
+
+    /// Whether it takes waiting jobs out of the line, and saves them for an undo.
+    pub(crate) fn puts_aside(self) -> bool {
+        matches!(self, Self::GiveUp | Self::Postpone)
     }
 
     /// Explains why the action doesn't apply to jobs in this state. `None` if it does.
@@ -76,6 +87,7 @@ impl JobAction {
             Self::Retry => "only a failed job can be retried",
             Self::GiveUp => "only a job that waits or runs can be given up",
             Self::RunNow => "only a scheduled job can be made due now",
+            Self::Postpone => "only a ready or scheduled job can be postponed",
         };
         let is = state.map_or("in a state that the profile doesn't know", JobState::word);
         let first = match (self, state) {
@@ -111,6 +123,9 @@ pub enum Operation {
         which: Which,
         #[serde(default, skip_serializing_if = "Consent::is_none")]
         consent: Consent,
+        /// Only a postponement has one.
+        #[serde(default, skip_serializing_if = "Delay::is_none")]
+        delay: Delay,
     },
     /// Cancels or terminates a session. `blocks` describes the sessions that are waiting for it.
     End {
@@ -128,7 +143,7 @@ pub enum Operation {
         /// `true` pauses, `false` resumes.
         on: bool,
     },
-    /// Restores the jobs that a give-up has saved in this file.
+    /// Restores the jobs that a give-up or a postponement has saved in this file.
     Undo {
         queue: String,
         file: PathBuf,
@@ -220,6 +235,8 @@ pub struct ShownJob {
     /// Decides which statement changes the job. `None`: the action's usual one.
     pub state: Option<JobState>,
     pub traits: Option<Box<JobTraits>>,
+    /// The due time that a postponement gives it.
+    pub new_due: Option<DateTime<Utc>>,
 }
 
 /// By these, a give-up recognizes a waiting job that has only failed again since it was shown.
@@ -256,14 +273,6 @@ pub(crate) struct Release {
     pub assumed_end: Option<String>,
     /// So many of the preview's first warnings follow from this.
     pub warnings: usize,
-}
-
-/// The short time in which most jobs of a preview were added.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Burst {
-    pub jobs: u64,
-    pub since: DateTime<Utc>,
-    pub before: DateTime<Utc>,
 }
 
 /// Describes what an operation would do. Once the user confirms, exactly that is carried out.
@@ -317,6 +326,9 @@ pub struct Preview {
     pub(crate) release: Option<Release>,
     #[serde(skip)]
     pub(crate) burst: Option<Burst>,
+    /// That of a postponement, also if pgwake has proposed it.
+    #[serde(skip)]
+    pub(crate) delay: Option<Delay>,
     /// How many like jobs are left alone only because they failed before [`JobMatch::ended_since`].
     #[serde(skip)]
     pub(crate) older_jobs: u64,
@@ -352,6 +364,7 @@ impl Preview {
             details: String::new(),
             release: None,
             burst: None,
+            delay: None,
             older_jobs: 0,
             jobs_in_back_off: 0,
             unheard: Vec::new(),

@@ -112,6 +112,7 @@ pub enum TableIntent {
 pub enum TableEvent {
     Drain(crate::model::DrainEvent),
     Payloads(crate::model::Payloads),
+    Common(Box<crate::model::CommonJobs>),
     Offers(Vec<Offer>),
     Reading(TableReading),
     Saved { queue: String, path: String },

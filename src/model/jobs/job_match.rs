@@ -128,7 +128,9 @@ impl JobMatch {
                 Some(Self { careful: true, has_failed: false, state: None, ..self.clone() })
             }
             // A job that still waits for its retry is a part of the problem, however long ago it failed.
-            JobAction::GiveUp | JobAction::RunNow => Some(Self { ended_since: None, ..self.clone() }),
+            JobAction::GiveUp | JobAction::RunNow | JobAction::Postpone => {
+                Some(Self { ended_since: None, ..self.clone() })
+            }
         }
     }
 

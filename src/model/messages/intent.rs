@@ -74,6 +74,11 @@ pub enum Intent {
         queue: String,
         ids: Vec<String>,
     },
+    /// Sum up the waiting jobs of this list.
+    Common {
+        queue: String,
+        query: JobQuery,
+    },
     Pace {
         interval_ms: u64,
     },

@@ -52,6 +52,9 @@ pub struct Activity {
     /// Jobs per second that became due lately and are still ready. Read only while there's a backlog.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub became_due: Reading<f64>,
+    /// Unread unless most of a large backlog was added in one burst.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub flood: Reading<crate::model::Flood>,
     /// Read only while jobs arrive, wait or run, and only where workers don't report to pgwake.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub sessions: Reading<WorkerSessions>,

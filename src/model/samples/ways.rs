@@ -91,6 +91,9 @@ pub struct Ways {
     pub refused: Vec<JobAction>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuses_pause: bool,
+    /// Whether a flood may offer that key. On an outbox, later messages would overtake it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub advises_postponing: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuses_running_give_up: bool,
     /// Whether a worker that hears a give-up's signal kills the job, which frees its slot.

@@ -88,5 +88,12 @@ pub(super) fn read_shown_job(row: &Row, state: Option<JobState>) -> Result<Shown
     if let (Some(id), Some(identity)) = (stored_id, column(row, "identity")?) {
         traits = Some(Box::new(JobTraits { id, identity, failures: column(row, "failures")? }));
     }
-    Ok(ShownJob { id, place: column(row, "place")?, version: column(row, "version")?, state, traits })
+    Ok(ShownJob {
+        id,
+        place: column(row, "place")?,
+        version: column(row, "version")?,
+        state,
+        traits,
+        new_due: None,
+    })
 }

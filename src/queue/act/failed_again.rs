@@ -5,7 +5,9 @@ use tokio_postgres::Row;
 use crate::model::{JobAction, JobState, ShownJob};
 use crate::postgres::{Error, Param, texts_column};
 use crate::queue::statement::Named;
-use crate::queue::statement::parameters::{FAILURES, IDENTITIES, PLACES, VERSIONS, WANTED_IDS};
+use crate::queue::statement::parameters::{
+    FAILURES, IDENTITIES, NEW_DUE_TIMES, PLACES, VERSIONS, WANTED_IDS,
+};
 
 /// The rows that a statement takes for the jobs that were shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +32,7 @@ pub(super) struct Targets<'a> {
     ids: Vec<Option<&'a str>>,
     identities: Vec<Option<&'a str>>,
     failures: Vec<Option<i64>>,
+    new_due_times: serde_json::Value,
 }
 
 impl<'a> Targets<'a> {
@@ -42,17 +45,21 @@ impl<'a> Targets<'a> {
             all.ids.push(traits.map(|traits| traits.id.as_str()));
             all.identities.push(traits.map(|traits| traits.identity.as_str()));
             all.failures.push(traits.and_then(|traits| traits.failures));
+            if let Some(due) = job.new_due {
+                all.new_due_times[&job.version] = due.to_rfc3339().into();
+            }
         }
         all
     }
 
-    pub(super) fn values(&self) -> [Named<Param<'_>>; 5] {
+    pub(super) fn values(&self) -> [Named<Param<'_>>; 6] {
         [
             PLACES.is(&self.places),
             VERSIONS.is(&self.versions),
             WANTED_IDS.is(&self.ids),
             IDENTITIES.is(&self.identities),
             FAILURES.is(&self.failures),
+            NEW_DUE_TIMES.is(&self.new_due_times),
         ]
     }
 }
@@ -70,7 +77,7 @@ impl LaterVersions {
         for (place, version) in
             texts_column(row, "later_places")?.into_iter().zip(texts_column(row, "later_versions")?)
         {
-            jobs.push(ShownJob { id: String::new(), place, version, state, traits: None });
+            jobs.push(ShownJob { id: String::new(), place, version, state, traits: None, new_due: None });
         }
         Ok(Self { jobs, shown: texts_column(row, "shown_versions")? })
     }

@@ -1,9 +1,10 @@
-//! Manual actions on jobs: release, retry, give up and run now. An action applies only if the job hasn't changed since
+//! Manual actions on jobs: release, retry, give up, postpone and run now. An action applies only if the job hasn't changed since
 //! it was shown, or if a give-up finds that it has only failed again. The audit record and the wake-up are part of the same
 //! transaction.
 
 use std::collections::{BTreeMap, HashSet};
 
+use futures_util::future::try_join_all;
 use tokio_postgres::Row;
 
 use super::failed_again::{Aim, LaterVersions, Targets};
@@ -230,8 +231,7 @@ impl Queue {
 
     /// Whether the database's audit tables record this action.
     pub(crate) fn audits(&self, action: JobAction) -> bool {
-        let types = &self.inner.types;
-        if action == JobAction::Release { types.audit } else { types.audit_actions }
+        self.inner.types.audits(action)
     }
 
     #[cfg(feature = "internals")]
@@ -261,14 +261,18 @@ impl Queue {
         action: JobAction,
         jobs: &[ShownJob],
     ) -> Result<Vec<Found>, Error> {
-        let mut all = Vec::new();
-        for jobs in by_case(action, jobs).flat_map(|run| run.chunks(FORESEEN_AT_ONCE)) {
+        let of_chunk = async |jobs: &[ShownJob]| {
             let case = case_of(action, jobs);
-            let Some(sql) = &self.inner.sql.foresee[case as usize] else { continue };
-            let row = sql.row(session, &Targets::of(jobs).values()).await?;
-            all.extend(read_found(&row, self.case(case))?);
+            let Some(sql) = &self.inner.sql.foresee[case as usize] else { return Ok(Vec::new()) };
+            read_found(&sql.row(session, &Targets::of(jobs).values()).await?, self.case(case))
+        };
+        let mut reads = Vec::new();
+        for chunk in by_case(action, jobs).flat_map(|run| run.chunks(FORESEEN_AT_ONCE)).collect::<Vec<_>>()
+        {
+            reads.push(of_chunk(chunk));
         }
-        Ok(all)
+        let found: Vec<Vec<Found>> = try_join_all(reads).await?;
+        Ok(found.concat())
     }
 
     /// Whether the profile has rules by which the action treats some jobs differently.
@@ -319,7 +323,7 @@ impl Queue {
         let mut values = self.values_of(&change, &how);
         values.extend(targets.values());
         let row = match saver {
-            Some(saver) => self.give_up_saving(session, case, aim, &values, saver).await?,
+            Some(saver) => self.change_saving(session, case, aim, &values, saver).await?,
             None => sql.row(session, &values).await?,
         };
         if aim == Aim::AsShown {

@@ -7,6 +7,7 @@ mod given_up_rows;
 mod job_actions;
 mod matching;
 mod pause;
+mod postpone;
 mod saved;
 mod sql;
 mod undo;

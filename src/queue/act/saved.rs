@@ -2,7 +2,7 @@
 //!
 //! An undo restores a row only if all of this holds:
 //!
-//! 1. It's still failed or cancelled.
+//! 1. It's still failed or cancelled, or still waits if it was postponed.
 //! 2. It has the values that the give-up left.
 //! 3. The same transaction wrote it, or those values include the time of the give-up.
 //!
@@ -111,6 +111,8 @@ pub(super) struct SavedColumn {
 
 /// The table's columns that a give-up and its undo use. All are empty if the give-up moves jobs.
 pub(crate) struct UndoPlan {
+    /// A give-up, or a postponement. That one leaves its jobs waiting, and never moves them.
+    pub(crate) action: crate::model::JobAction,
     /// For an undo, these are all columns, because each saved job names its own.
     pub(super) written: Vec<SavedColumn>,
     pub(super) key: Vec<SavedColumn>,

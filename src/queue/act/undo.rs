@@ -1,4 +1,4 @@
-//! Saves what a give-up changes, and puts it back.
+//! Saves what a give-up or a postponement changes, and puts it back.
 
 use std::collections::HashMap;
 
@@ -52,10 +52,10 @@ pub(crate) struct TableIdentity {
 }
 
 impl Queue {
-    /// Whether pgwake knows the way back from a give-up.
-    pub(crate) fn has_undo(&self) -> bool {
+    /// Whether pgwake knows the way back from a give-up or a postponement.
+    pub(crate) fn has_undo(&self, action: JobAction) -> bool {
         let library = &self.inner.library;
-        library.give_up.set.is_some() || library.undo.is_some()
+        library.action(action).set.is_some() || action == JobAction::GiveUp && library.undo.is_some()
     }
 
     /// When the library deletes the jobs that an undo needs.
@@ -64,11 +64,11 @@ impl Queue {
     }
 
     /// Why an undo has to come before the table is rewritten, as by pg_repack. `None` if it needn't.
-    pub(crate) fn why_undo_needs_same_rows(&self) -> Option<&'static str> {
+    pub(crate) fn why_undo_needs_same_rows(&self, action: JobAction) -> Option<&'static str> {
         if self.has_no_key() {
             return Some("it has no key");
         }
-        (!self.writes_time(ActionCase::GiveUp)).then_some("a give-up leaves no time in it")
+        (!self.writes_time(ActionCase::of(action, None))).then_some("a give-up leaves no time in it")
     }
 
     /// Then a job's id is the address of its row.
@@ -77,7 +77,7 @@ impl Queue {
     }
 
     fn writes_time(&self, case: ActionCase) -> bool {
-        self.inner.description.action(case).writes_time
+        case == ActionCase::Postpone || self.inner.description.action(case).writes_time
     }
 
     pub(crate) async fn identity(&self, session: &Session) -> Result<TableIdentity, Error> {
@@ -100,10 +100,11 @@ impl Queue {
     pub(crate) async fn plan_undo(
         &self,
         session: &Session,
+        action: JobAction,
         saved: Option<&UndoColumns>,
     ) -> Result<UndoPlan, Error> {
         let mut all = Vec::new();
-        if self.inner.library.give_up.set.is_some() {
+        if self.inner.library.action(action).set.is_some() {
             for row in session.query_catalog(COLUMNS, &[(&self.profile().relation(), Type::TEXT)]).await? {
                 all.push(SavedColumn {
                     name: column(&row, "name")?,
@@ -114,7 +115,7 @@ impl Queue {
             }
         }
         let mut written = Vec::new();
-        for case in ActionCase::ALL.into_iter().filter(|case| case.action() == JobAction::GiveUp) {
+        for case in ActionCase::ALL.into_iter().filter(|case| case.action() == action) {
             written.extend_from_slice(&self.inner.description.action(case).columns);
         }
         let columns = saved.cloned().unwrap_or_else(|| self.undo_columns(&all, &written));
@@ -127,6 +128,7 @@ impl Queue {
         written.sort_unstable();
         written.dedup();
         Ok(UndoPlan {
+            action,
             // A give-up may have written other columns than it would today.
             written: if saved.is_some() { all.clone() } else { named(&written) },
             key: named(&columns.key),
@@ -136,12 +138,12 @@ impl Queue {
 
     /// Fails if the server can't parse what a give-up saves, or its way back.
     pub(crate) async fn check_undo(&self, session: &Session) -> Result<(), Error> {
-        if !self.has_undo() || self.action_refusal(JobAction::GiveUp).is_some() {
+        if !self.has_undo(JobAction::GiveUp) || self.action_refusal(JobAction::GiveUp).is_some() {
             return Ok(());
         }
-        let plan = self.plan_undo(session, None).await?;
-        let give_up = self.builder().give_up_saving(ActionCase::GiveUp, Aim::AsShown, &plan);
-        for statement in give_up.into_iter().chain([self.builder().restore(&plan.written)]) {
+        let plan = self.plan_undo(session, JobAction::GiveUp, None).await?;
+        let give_up = self.builder().change_saving(ActionCase::GiveUp, Aim::AsShown, &plan);
+        for statement in give_up.into_iter().chain([self.builder().restore(&plan, &plan.written)]) {
             session.ensure_parses(statement.text(), &statement.type_names()).await?;
         }
         Ok(())
@@ -187,8 +189,8 @@ impl Queue {
         Ok(bytes)
     }
 
-    /// Gives up a batch, looks at the rows as all triggers have left them, saves that, and only then commits.
-    pub(super) async fn give_up_saving(
+    /// Changes a batch, looks at the rows as all triggers have left them, saves that, and only then commits.
+    pub(super) async fn change_saving(
         &self,
         session: &Session,
         case: ActionCase,
@@ -196,7 +198,7 @@ impl Queue {
         values: &[Named<Param<'_>>],
         saver: Saver<'_>,
     ) -> Result<Row, Error> {
-        let give_up = self.builder().give_up_saving(case, aim, saver.plan);
+        let give_up = self.builder().change_saving(case, aim, saver.plan);
         let give_up = required(&give_up)?;
         let params = give_up.bind(values)?;
         // A job that was moved has no known place.
@@ -276,6 +278,7 @@ impl Queue {
                         version,
                         state: None,
                         traits: None,
+                        new_due: None,
                     },
                 });
             }
@@ -315,7 +318,7 @@ impl Queue {
         values.extend([SAVED_JOBS.is(&saved), VERSIONS.is(&no_versions)]);
         let mut columns = plan.written.clone();
         columns.retain(|column| jobs.iter().any(|job| job.saved.was.get(&column.name).is_some()));
-        let restore = self.builder().restore(&columns);
+        let restore = self.builder().restore(plan, &columns);
         let row = restore.row(session, &values).await?;
         let mut found = FoundJobs { changed: read_counts(&row)?, jobs: Vec::new() };
         for number in column::<Vec<i64>>(&row, "numbers")? {

@@ -176,12 +176,15 @@ impl Problem {
 }
 
 /// Tables in the `pgwake` schema that this role may use. The audit tables need INSERT, and `scratch` needs SELECT.
-/// `workers` only has to exist.
+/// `workers` only has to exist. `postpone` stands for an audit table that knows that action, as from V17 on.
 const EXTRAS: &str = "\
 select c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
   and (c.relname in ('releases', 'actions') and has_table_privilege(c.oid, 'insert')
-       or c.relname = 'workers' or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))";
+       or c.relname = 'workers' or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))
+union all
+select 'postpone' from pg_constraint k join pg_namespace n on n.oid = k.connamespace
+where n.nspname = 'pgwake' and k.conname = 'actions_action_known' and pg_get_constraintdef(k.oid) like '%postpone%'";
 
 struct Table {
     /// Only the name and the columns are filled in.
@@ -292,6 +295,7 @@ impl Table {
             is_partitioned: self.kind == "p",
             audit: extras.audit,
             audit_actions: extras.audit_actions,
+            audit_postponed: extras.audit_postponed,
             sent_rows: Default::default(),
             wake_channel: None,
             plain: plain.cloned(),
@@ -319,6 +323,7 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
 struct Extras {
     audit: bool,
     audit_actions: bool,
+    audit_postponed: bool,
     scratch: Vec<String>,
     has_workers: bool,
 }
@@ -343,6 +348,7 @@ impl Extras {
         Ok(Self {
             audit,
             audit_actions,
+            audit_postponed: audit_actions && tables.iter().any(|table| table == "postpone"),
             scratch: scratch?,
             has_workers: tables.iter().any(|table| table == "workers"),
         })

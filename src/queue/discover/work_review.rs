@@ -82,7 +82,7 @@ impl Queue {
             JobAction::Release => Transition::Release,
             JobAction::Retry => Transition::Retry,
             JobAction::GiveUp => Transition::GiveUp,
-            JobAction::RunNow => return Ok(Some(review)),
+            JobAction::RunNow | JobAction::Postpone => return Ok(Some(review)),
         };
         let comparison = Box::pin(Comparison::read(session, table.sql(), &[at])).await?;
         for difference in &comparison.differences {

@@ -18,6 +18,7 @@ text_enum! {
         Retry = "retry",
         GiveUp = "give_up",
         RunNow = "run_now",
+        Postpone = "postpone",
         RetryCancelled = "retry_cancelled",
         GiveUpBlocked = "give_up_blocked",
         GiveUpRunning = "give_up_running",
@@ -40,6 +41,7 @@ impl ActionCase {
             (JobAction::Retry, _) => Self::Retry,
             (JobAction::GiveUp, _) => Self::GiveUp,
             (JobAction::RunNow, _) => Self::RunNow,
+            (JobAction::Postpone, _) => Self::Postpone,
         }
     }
 
@@ -49,6 +51,7 @@ impl ActionCase {
             Self::Retry | Self::RetryCancelled | Self::RetryAtLimit => JobAction::Retry,
             Self::GiveUp | Self::GiveUpBlocked | Self::GiveUpRunning => JobAction::GiveUp,
             Self::RunNow | Self::RunNowBlocked => JobAction::RunNow,
+            Self::Postpone => JobAction::Postpone,
         }
     }
 
@@ -104,6 +107,9 @@ pub struct ActionSql {
     /// What a give-up does to the run of a running job. `None`: nothing.
     pub(crate) stop: Option<Stop>,
     pub refuse: Option<String>,
+    /// A person may ask for it, but no problem offers it.
+    #[serde(skip)]
+    pub(crate) is_not_advised: bool,
     /// `None`: the action was compared with nothing.
     pub compared: Option<Compared>,
     /// Jobs that the action leaves alone. The first rule that matches gives the reason.
@@ -208,6 +214,13 @@ static LEAVES_BLOCKED: LazyLock<ActionSql> = LazyLock::new(|| {
     ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
 });
 
+/// Stands for a profile without `[postpone]`.
+static KEEPS_DUE_TIMES: LazyLock<ActionSql> = LazyLock::new(|| {
+    let why = "its profile doesn't say how to make its workers wait for a later due time; give the jobs up instead, and \
+               undo that later";
+    ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
+});
+
 /// Stands for a table without an `attempt_limit`.
 static LEAVES_WAITING: LazyLock<ActionSql> = LazyLock::new(|| ActionSql {
     refuse: Some(
@@ -236,6 +249,7 @@ impl Library {
             ActionCase::Retry => &self.retry,
             ActionCase::GiveUp => &self.give_up,
             ActionCase::RunNow => &self.run_now,
+            ActionCase::Postpone => self.postpone.as_ref().unwrap_or(&KEEPS_DUE_TIMES),
             ActionCase::RetryCancelled => self.retry_cancelled.as_ref().unwrap_or(&self.retry),
             ActionCase::GiveUpBlocked => self.give_up_blocked.as_ref().unwrap_or(&self.give_up),
             ActionCase::RunNowBlocked => self.run_now_blocked.as_ref().unwrap_or(&LEAVES_BLOCKED),
@@ -251,6 +265,7 @@ impl Library {
     pub(super) fn actions_mut(&mut self) -> impl Iterator<Item = &mut ActionSql> {
         let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
         let optional = [
+            &mut self.postpone,
             &mut self.retry_cancelled,
             &mut self.give_up_blocked,
             &mut self.give_up_running,
@@ -286,6 +301,9 @@ impl Library {
     }
 
     pub(super) fn action_problem(&self) -> Option<String> {
+        if self.postpone.as_ref().is_some_and(|section| section.with_list.is_some()) {
+            return Some("postpone: use set, because an undo can't take back a with".to_owned());
+        }
         ActionCase::ALL.into_iter().find_map(|case| self.case(case).problem(case.key(), &self.sql))
     }
 }

@@ -100,7 +100,7 @@ impl Layout {
             || has_marker && self.words(JobState::Failed).is_empty();
         match need {
             WriteNeed::Action(JobAction::Release | JobAction::Retry) => &[JobState::Ready],
-            WriteNeed::Action(JobAction::RunNow) => &[],
+            WriteNeed::Action(JobAction::RunNow | JobAction::Postpone) => &[],
             WriteNeed::Action(JobAction::GiveUp) if needs_no_failed_word => &[],
             WriteNeed::Action(JobAction::GiveUp) => &[JobState::Failed],
             WriteNeed::Work => &[JobState::Ready, JobState::Running, JobState::Done],

@@ -1,4 +1,4 @@
-//! Release, retry, give up and run now, for every profile that names columns.
+//! Release, retry, give up, postpone and run now, for every profile that names columns.
 
 use super::creation::why_fixed;
 use super::give_up_note::GiveUpNote;
@@ -84,6 +84,7 @@ impl<'a> LayoutSql<'a> {
             _ => offer(JobState::Scheduled, self.run_now()),
         };
         library.release = release;
+        library.postpone = Some(self.postpone(library.job.key.as_deref()));
         if let Some(same) = self.shares_word_with_failed() {
             let why = format!(
                 "the profile has the same state for failed and {} jobs, so pgwake can't distinguish them",
@@ -347,6 +348,52 @@ impl<'a> LayoutSql<'a> {
         update.make_due();
         let effect = "It becomes due now. A worker runs it when its turn comes.";
         update.into_action(effect, "the profile has no column for the due time")
+    }
+
+    /// `key` is the job's unique key, if it has one.
+    fn postpone(self, key: Option<&str>) -> ActionSql {
+        if let Some(column) = self.fixed_run_at() {
+            return ActionSql { refuse: Some(why_fixed(column)), ..ActionSql::default() };
+        }
+        let mut update = Update::of(self);
+        let mut is_set = Vec::new();
+        let mut is_always_set = false;
+        for column in self.due_columns() {
+            let Some(due) = self.time_to_write(column, "g.pgwake_new_due") else {
+                return refuse(&format!(
+                    "the profile doesn't say what kind of time {} has",
+                    clean(&column.name)
+                ));
+            };
+            update.set(column, due);
+            is_set.push(format!("{} is not null", column.sql()));
+            is_always_set |= column.not_null || column.default.is_some();
+        }
+        if is_set.is_empty() {
+            return refuse("the profile has no column for the due time");
+        }
+        // Where another word means scheduled, the claim may not look at the time.
+        update.write_word(JobState::Scheduled);
+        let mut action =
+            update.into_action("It stays in the queue, and uses no attempt.", "no column can be written");
+        let why = "it has no due time, so the application's claim may not look at that column".to_owned();
+        action.skip.push(SkipRule {
+            when: format!("not ({})", is_set.join(" or ")),
+            why,
+            job: None,
+            only_if: None,
+        });
+        if let Some(key) = key {
+            let says = "unique, so it may swallow new requests with its key until it runs".to_owned();
+            action.outcomes.push(OutcomeRule { when: format!("({key}) is not null"), says, only_if: None });
+        }
+        let is_outbox = self.layout.attempts_count == Some(AttemptsCount::Failures)
+            || self.shape.table.to_lowercase().contains("outbox");
+        if is_outbox {
+            action.warning = Some("This is an outbox: later messages will overtake these.".to_owned());
+        }
+        action.is_not_advised = is_outbox || !is_always_set;
+        action
     }
 
     /// Whether a job in the failed state was stopped on purpose. `None` if its row doesn't show that.

@@ -183,6 +183,8 @@ pub struct Library {
     pub give_up: ActionSql,
     #[serde(default)]
     pub run_now: ActionSql,
+    /// Its SQL has the job's new due time as `pgwake_new_due`, and in the table's zone as `pgwake_local_due`. `None`: that's refused.
+    pub(crate) postpone: Option<ActionSql>,
     /// Revives a cancelled job. `None`: `retry` does.
     pub retry_cancelled: Option<ActionSql>,
     /// Gives one more attempt to a waiting job that has had its `attempt_limit`.

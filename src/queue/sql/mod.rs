@@ -43,6 +43,7 @@ pub(super) struct Types {
     pub is_sql_ascii: bool,
     pub audit: bool,
     pub audit_actions: bool,
+    pub audit_postponed: bool,
     pub sent_rows: SentRows,
     /// With row locks: whether a claim waits for the first job, instead of skipping it.
     pub keeps_order: bool,
@@ -112,6 +113,15 @@ pub(super) const NAME: u32 = 512;
 pub(super) const ID: u32 = 1024;
 
 impl Types {
+    /// Whether the database's audit tables record this action.
+    pub(in crate::queue) fn audits(&self, action: crate::model::JobAction) -> bool {
+        match action {
+            crate::model::JobAction::Release => self.audit,
+            crate::model::JobAction::Postpone => self.audit_postponed,
+            _ => self.audit_actions,
+        }
+    }
+
     pub(super) fn plain_table<'a>(&'a self, profile: &'a Profile) -> Option<WorkTable<'a>> {
         Some(WorkTable::of(profile, self.plain.as_ref()?))
     }

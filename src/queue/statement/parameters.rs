@@ -187,6 +187,8 @@ parameters! {
     OFFSET: "int8", INT8, "0";
     FIELD_NAME: "text", TEXT, "'x'";
     FIELD_VALUE: "text", TEXT, "'x'";
+    /// The chance that a job of the selection, and another one, is read.
+    CHANCES: "float8[]", FLOAT8_ARRAY, "'{1,1}'";
 
     // Actions.
     /// The ctids of the jobs.
@@ -201,6 +203,8 @@ parameters! {
     HOW: "text", TEXT, "'x'";
     OPERATOR: "text", TEXT, "'x'";
     REASON: "text", TEXT, "'x'";
+    /// The due times of postponed jobs, by their versions.
+    NEW_DUE_TIMES: "jsonb", JSONB, "'{}'";
     /// An array of the jobs that a give-up has saved.
     SAVED_JOBS: "jsonb", JSONB, "'[]'";
 

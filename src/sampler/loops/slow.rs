@@ -19,8 +19,8 @@ use super::listing::Listing;
 use super::looking_back::LookingBack;
 use crate::config::Sampling;
 use crate::model::{
-    Backlog, ErrorDetails, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState, Message,
-    MessageSink, Payloads, Reading, TableEvent, Trouble, VacuumBlocker,
+    Backlog, CommonJobs, ErrorDetails, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState,
+    Message, MessageSink, Payloads, Reading, TableEvent, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
 use crate::queue::{BATCH, Fact, LeaseDoubt, Queue, QueueError, SearchLimits};
@@ -291,8 +291,23 @@ impl SlowSampler {
                 }
                 Some(Message::Table(TableEvent::Payloads(answer)))
             }
+            Intent::Common { queue, query } => {
+                let found = Box::pin(self.common(queue, query)).await.unwrap_or_else(|e| CommonJobs {
+                    trouble: Some(e.trouble().to_string()),
+                    ..CommonJobs::default()
+                });
+                let found = CommonJobs { queue: queue.clone(), query: query.clone(), ..found };
+                Some(Message::Table(TableEvent::Common(Box::new(found))))
+            }
             _ => None,
         }
+    }
+
+    async fn common(&mut self, name: &str, query: &JobQuery) -> Result<CommonJobs, Error> {
+        let deadline = DEADLINE + self.setup.sampling.probe_timeout * READING_STATEMENTS;
+        let (session, queue) = self.find_queue(name).await?;
+        let found = with_deadline(deadline, queue.common(session, &JobMatch::of_query(query))).await;
+        self.drop_if_lost(found)
     }
 
     async fn payloads(

@@ -146,6 +146,7 @@ fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
         }
         Remedy::RunNow if summary.is_safe(remedy) => "run these jobs now".to_owned(),
         Remedy::RunNow => "run the waiting retries now, after the fix".to_owned(),
+        Remedy::Postpone => "postpone the flood, so that other jobs get their turn".to_owned(),
         Remedy::GiveUp => match &summary.running_job {
             Some(id) => format!("give up job {id}"),
             None => "give up the waiting jobs of this problem".to_owned(),

@@ -56,6 +56,16 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     }
     title.push(ui.piece(if view.is_searching() { " · Esc stops" } else { " · Esc back" }, Role::Dim));
     let mut inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
+    // A list of finished jobs has nothing to sum up.
+    if let Some(common) = ui
+        .app
+        .common_jobs()
+        .filter(|it| it.found.as_ref().is_some_and(|found| found.jobs > 1 || found.trouble.is_some()))
+    {
+        let height = super::common::height(common).min(inner.height / 2);
+        inner.height -= height;
+        super::common::draw(ui, buf, Rect { y: inner.bottom(), height, ..area }, common);
+    }
     for note in notes.iter().take(usize::from(inner.height.saturating_sub(3))) {
         paint::draw_line(buf, inner.x + 1, inner.y, inner.width.saturating_sub(1), note);
         inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };

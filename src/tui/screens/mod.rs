@@ -1,5 +1,6 @@
 //! One file per screen.
 
+mod common;
 pub(super) mod crowding;
 pub(super) mod events;
 pub(super) mod job_list;

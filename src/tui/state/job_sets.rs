@@ -25,6 +25,7 @@ impl App {
     pub(crate) fn row_has(&self, action: JobAction) -> bool {
         match self.list() {
             _ if self.screen == Screen::WakeUps => false,
+            _ if self.selected_trait().is_some() => action.puts_aside(),
             List::Jobs => self
                 .selected_job()
                 .is_some_and(|job| action.applies_to(job.state) || self.adds_attempt(action, job)),
@@ -35,7 +36,9 @@ impl App {
             }
             List::Causes => self.selected_cause().is_some_and(|cause| match action {
                 JobAction::Retry => cause.jobs + cause.at_limit > 0,
-                JobAction::GiveUp | JobAction::RunNow => cause.retrying + cause.at_limit > 0,
+                JobAction::GiveUp | JobAction::Postpone | JobAction::RunNow => {
+                    cause.retrying + cause.at_limit > 0
+                }
                 JobAction::Release => false,
             }),
             List::Types => self.selected_type().is_some_and(|line| {
@@ -44,7 +47,7 @@ impl App {
                 match action {
                     JobAction::Release => self.has_stuck_job(&line.job_type),
                     JobAction::Retry => failed || line.at_limit > 0,
-                    JobAction::GiveUp => ready || scheduled,
+                    JobAction::GiveUp | JobAction::Postpone => ready || scheduled,
                     JobAction::RunNow => scheduled,
                 }
             }),
@@ -59,6 +62,12 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
         app.sample().is_some_and(|sample| sample.counts.running.exact_value() == Some(&0));
     if action == JobAction::Release && is_none_running && app.list() != List::Jobs {
         return Err("nothing to release: no job is running".to_owned());
+    }
+    if let Some(view) = app.view_of_selected_trait() {
+        if !action.puts_aside() {
+            return Err(format!("these jobs wait, so there's nothing to {}", action.word()));
+        }
+        return all(of_view(&view, action));
     }
     if app.list() == List::Problems || app.goes_to_top_problem(action) {
         return of_problem(app, action);
@@ -142,6 +151,9 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
 
 /// All jobs that the list stands for. A filter narrows that to what the person sees.
 pub(super) fn of_list(app: &App, action: JobAction) -> Chosen {
+    if app.selected_trait().is_some() {
+        return of_cursor(app, action);
+    }
     let list = app.list();
     let mut only = match (list, &app.jobs) {
         (List::Jobs, Some(view)) => of_view(view, action),
@@ -174,7 +186,7 @@ fn of_view(view: &JobsView, action: JobAction) -> JobMatch {
         _ => JobMatch::of_query(&view.query),
     };
     if view.query.key.is_some() {
-        (only.job_type, only.type_title) = (view.query.key.clone(), view.title.clone());
+        (only.job_type, only.type_title) = (view.query.key.clone(), view.type_title.clone());
     }
     only
 }

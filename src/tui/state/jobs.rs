@@ -32,6 +32,8 @@ pub struct JobsView {
     pub query: JobQuery,
     /// Display text for the type, cause or search.
     pub title: String,
+    /// The name of the query's type, if it has one.
+    pub type_title: String,
     /// The response and when it arrived (monotonic).
     pub list: Option<(Arc<JobList>, Duration)>,
     /// Whether the person has stopped the search. The list isn't read again then.
@@ -45,8 +47,16 @@ impl JobsView {
         Intent::Jobs { queue: self.queue.clone(), query: self.query.clone() }
     }
 
-    fn new(queue: String, query: JobQuery, title: String, now: Now) -> Self {
-        Self { queue, query, title, list: None, is_stopped: false, asked_at: Some(now.mono) }
+    pub(super) fn new(queue: String, query: JobQuery, title: String, now: Now) -> Self {
+        Self {
+            queue,
+            query,
+            type_title: title.clone(),
+            title,
+            list: None,
+            is_stopped: false,
+            asked_at: Some(now.mono),
+        }
     }
 
     /// Whether the first search is still going through the table.
@@ -162,14 +172,17 @@ pub(super) fn read_latest_jobs(app: &mut App, now: Now) -> Option<Intent> {
 fn open_jobs(app: &mut App, query: JobQuery, title: String, now: Now) -> Option<Intent> {
     let queue = app.queue()?.name.clone();
     ensure_connected(app, now)?;
-    let view = JobsView::new(queue, query, title, now);
+    Some(show_jobs(app, JobsView::new(queue, query, title, now)))
+}
+
+pub(super) fn show_jobs(app: &mut App, view: JobsView) -> Intent {
     let intent = view.intent();
     app.jobs = Some(view);
     app.latest_jobs = None;
     app.screen = Screen::Jobs;
     *app.table_mut(List::Jobs) = Table::default();
     arrange(app, List::Jobs);
-    Some(intent)
+    intent
 }
 
 pub(super) fn open_selected_job(app: &mut App, now: Now) -> Option<Intent> {

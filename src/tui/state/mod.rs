@@ -8,6 +8,7 @@
 //! ```
 
 mod actions;
+mod common;
 mod culprit;
 mod details;
 mod dialogs;
@@ -34,6 +35,7 @@ mod work_choices;
 mod workers_page;
 mod world;
 
+pub(super) use common::CommonView;
 pub(super) use culprit::{Aim, aim_of};
 pub(super) use details::PANE_FROM;
 pub(super) use dialogs::before_writing::may_ask;
@@ -179,6 +181,7 @@ pub struct App {
     /// Jobs screen: the list of individual jobs, if open.
     jobs: Option<JobsView>,
     latest_jobs: Option<JobsView>,
+    common: Option<common::CommonView>,
     /// The focused list, on screens with several lists.
     focus: List,
     /// The row that had the cursor in the last frame, unless a key has come since.
@@ -360,7 +363,7 @@ impl App {
             ),
             Scope::Jobs => self.list() == List::Jobs,
             Scope::Sets => self.offers(Scope::Leases) || self.screen == Screen::Jobs,
-            Scope::OneJob => matches!(self.list(), List::Jobs | List::Leases),
+            Scope::OneJob => self.list() == List::Leases || self.screen == Screen::Jobs,
             Scope::Sessions => self.screen == Screen::Sessions || self.session_of_problem().is_some(),
             Scope::WakeUps => self.screen == Screen::WakeUps,
             Scope::Demo => !self.setup.faults.is_empty(),

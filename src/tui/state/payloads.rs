@@ -30,16 +30,23 @@ impl App {
     }
 }
 
-pub(super) fn toggle(app: &mut App, now: Now) {
-    if app.payload_column.take().is_none() {
-        if app.playing.is_some() {
-            return notice(app, "a recording has no payloads", now);
-        }
-        app.payload_column = ensure_connected(app, now).map(|()| PayloadColumn::default());
+/// On the Jobs screen, it also shows or hides what the waiting jobs have in common.
+pub(super) fn toggle(app: &mut App, now: Now) -> Option<Intent> {
+    let has_column = matches!(app.list(), List::Jobs | List::Leases);
+    let is_shown = app.common_jobs().is_some() || has_column && app.shows_payloads();
+    let mut intent = None;
+    if is_shown {
+        (app.payload_column, app.common) = (None, None);
+    } else if app.playing.is_some() {
+        notice(app, "a recording has no payloads", now);
+    } else if ensure_connected(app, now).is_some() {
+        app.payload_column = has_column.then(PayloadColumn::default);
+        intent = super::common::open(app, now);
     }
     for list in [List::Jobs, List::Leases] {
         arrange(app, list);
     }
+    intent
 }
 
 pub(super) fn on_answer(app: &mut App, answer: Payloads) {

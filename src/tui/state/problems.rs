@@ -46,7 +46,9 @@ impl App {
                 let is_on_cause = self.list() == List::Causes && self.selected_cause().is_some();
                 !is_on_cause && row.summary.recommends(key)
             }
-            JobAction::GiveUp => self.screen == Screen::Overview && row.summary.recommends(key),
+            JobAction::GiveUp | JobAction::Postpone => {
+                self.screen == Screen::Overview && row.summary.recommends(key)
+            }
             JobAction::RunNow => self.list() != List::Jobs && row.summary.recommends(key),
         };
         self.top_problem().is_some_and(offers) && !self.row_has(action)
@@ -73,7 +75,7 @@ impl App {
         if selected.summary.takes(key) {
             return Some(selected);
         }
-        if action == JobAction::GiveUp {
+        if action.puts_aside() {
             return None;
         }
         let safe = self.problem_lines.iter().find(|row| row.summary.recommends(key));

@@ -1,5 +1,7 @@
 //! Handles keys and events: changes the state, and returns what to send or do.
 
+use std::ops::ControlFlow;
+
 use super::actions::{change_interval, copy_selected};
 use super::dialogs::before_writing::take_next;
 use super::dialogs::command_palette::Palette;
@@ -325,7 +327,7 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
     if !app.allows(action) {
         return open_first(app, now);
     }
-    if action.is_about_a_row() {
+    if action.is_about_a_row() && app.selected_trait().is_none() {
         // A job that has just ended can still be opened.
         if let Some(gone) = shown_row::restore(app)
             && action == Action::Open
@@ -473,6 +475,9 @@ fn on_outcome(app: &mut App, key: Key, outcome: Outcome, now: Now) -> Option<Int
 
 fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
     problems::yield_focus(app, action, now);
+    if let ControlFlow::Break(intent) = super::common::on_key(app, action, now) {
+        return intent;
+    }
     match action {
         Action::Quit => return quit(app),
         Action::Show(screen) => {
@@ -505,7 +510,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::NextList => next_list(app),
         Action::Open if is_list_empty(app, now) => notice(app, "no row is selected", now),
         Action::Open => return open_selected(app, now),
-        Action::Payload => payloads::toggle(app, now),
+        Action::Payload => return payloads::toggle(app, now),
         Action::Job(JobAction::Release) if app.holds_by_lock() => release_lock::offer(app, None, now),
         Action::ReleaseExpired if app.holds_by_lock() => release_lock::explain(app),
         Action::Job(action) => {
@@ -514,7 +519,11 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             }
             return start_operation::on_jobs(app, action, job_sets::of_cursor(app, action), now);
         }
-        Action::ReleaseExpired | Action::RetryAll | Action::GiveUpAll | Action::RunAllNow => {
+        Action::ReleaseExpired
+        | Action::RetryAll
+        | Action::GiveUpAll
+        | Action::PostponeAll
+        | Action::RunAllNow => {
             let action = action.on_whole_list()?;
             return start_operation::on_jobs(app, action, job_sets::of_list(app, action), now);
         }

@@ -25,6 +25,7 @@ const FIRST_KEYS: [(&str, &[Brief]); 3] = [
             Brief(&[Action::Job(JobAction::Release)], "release stuck jobs"),
             Brief(&[Action::Worker], "drain the queue from here"),
             Brief(&[Action::Job(JobAction::Retry)], "retry failed jobs"),
+            Brief(&[Action::Job(JobAction::Postpone)], "postpone a flood"),
             Brief(&[Action::Job(JobAction::GiveUp)], "give up waiting jobs"),
             Brief(&[Action::Job(JobAction::RunNow)], "run now what is scheduled"),
             Brief(&[Action::Pause], "pause or resume a type"),

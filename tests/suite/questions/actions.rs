@@ -77,6 +77,7 @@ async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Chang
                 action,
                 which,
                 consent: Default::default(),
+                delay: Default::default(),
             })
             .await;
     }

@@ -1,5 +1,7 @@
 //! Which way a backlog goes, and when it will be gone.
 
+use std::time::Duration;
+
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::type_flow::outflow;
 use crate::diagnosis::state::series::Rates;
@@ -7,6 +9,13 @@ use crate::model::Quality;
 use crate::model::constants::{GROWTH_JOBS, RATE_NOISE, SMALLEST_BACKLOG, WORKED_OFF_WITHIN_S};
 
 impl Facts<'_> {
+    /// The time that the workers need for one more job, beside those that arrive. Only a backlog shows how fast they can be.
+    pub(crate) fn spare_time_per_job(&self) -> Option<Duration> {
+        let is_backlog = self.awaited_ready() >= Some(SMALLEST_BACKLOG) && self.standstill().is_none();
+        let spare = self.trend.now.done.filter(|_| is_backlog)? - self.inflow()?;
+        Duration::try_from_secs_f64(1.0 / spare).ok()
+    }
+
     /// Seconds until the backlog is gone. A lower bound of the count promises nothing.
     pub(in crate::diagnosis) fn worked_off_in_s(&self) -> Option<f64> {
         if self.sample.counts.ready.is_bound() { None } else { backlog_lasts_s(*self) }

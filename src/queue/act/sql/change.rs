@@ -7,7 +7,7 @@ use crate::queue::act::failed_again::Aim;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder};
 use crate::queue::statement::parameters::{
-    HOW, LIVE, OPERATOR, PLACES, Parameter, QUEUE_NAME, REASON, VERSIONS, WAKE,
+    HOW, LIVE, NEW_DUE_TIMES, OPERATOR, PLACES, Parameter, QUEUE_NAME, REASON, VERSIONS, WAKE,
 };
 use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
@@ -65,7 +65,10 @@ impl LibraryBuilder<'_> {
         }
         let locked = sql.locks.as_ref().map_or_else(|| "t".to_owned(), |other| format!("t, {other}"));
         further += &format!("\n  for update of {locked} skip locked");
-        let columns = format!("{},\n         {}", self.target_columns(), self.matched_rules(sql));
+        let mut columns = format!("{},\n         {}", self.target_columns(), self.matched_rules(sql));
+        if case == ActionCase::Postpone {
+            columns += ", pgwake_new_due, pgwake_local_due";
+        }
         let later = if aim == Aim::FailedAgain { LATER_VERSIONS } else { "" };
         let change = fill!(
             "change/change.sql",
@@ -106,12 +109,13 @@ impl LibraryBuilder<'_> {
             places = "array(select pgwake_place from pgwake_again)".to_owned();
             versions = "array(select pgwake_version from pgwake_again)".to_owned();
         }
+        let plan = if case == ActionCase::Postpone { self.new_due_time() } else { String::new() };
         let mut selects = Vec::new();
         for table in &tables {
             selects.push(fill!(
                 "change/shown_rows.sql",
                 columns,
-                from = self.from(table),
+                from = format!("{}{plan}", self.from(table)),
                 places,
                 version = self.version(),
                 versions,
@@ -120,6 +124,25 @@ impl LibraryBuilder<'_> {
             ));
         }
         Some(first + &found_in(&selects))
+    }
+
+    /// A further FROM item, with the time to which the job `t` is postponed.
+    fn new_due_time(&self) -> String {
+        let local = self.l.now().replacen("now()", "pgwake_new_due", 1);
+        format!(
+            ",\n    lateral (select ({NEW_DUE_TIMES} ->> ({}))::timestamptz) pgwake_plan(pgwake_new_due),\n    \
+             lateral (select {local}) pgwake_local(pgwake_local_due)",
+            self.version()
+        )
+    }
+
+    /// When those of the jobs are due that are still as they were shown.
+    pub(in crate::queue::act) fn due_times(&self) -> Option<Statement> {
+        // A job that's due at infinity is put off for ever.
+        let due = self.l.to_timestamptz(&self.l.job.run_at);
+        let columns = format!("{} as version, date_part('epoch', {due}) as due", self.version());
+        let found = self.found(ActionCase::Postpone, Aim::AsShown, &columns, "")?;
+        Some(Statement::new(&format!("with {found}\nselect * from pgwake_found")))
     }
 
     /// The columns for [`fates`].
@@ -166,7 +189,7 @@ impl LibraryBuilder<'_> {
             JobAction::Release if self.types.audit => {
                 fill!("change/note_release.sql", is_changed)
             }
-            action if action != JobAction::Release && self.types.audit_actions => fill!(
+            action if action != JobAction::Release && self.types.audits(action) => fill!(
                 "change/note_action.sql",
                 action = quote_literal(action.word()),
                 state_was = quote_literal(case.states().next().map_or("", |state| self.stored_word(state))),

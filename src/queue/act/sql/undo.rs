@@ -52,8 +52,8 @@ impl WayBack {
 
 impl LibraryBuilder<'_> {
     /// The profile's own way back, unless its give-up only updates the job's row.
-    fn moving_undo(&self) -> Option<&UndoSql> {
-        self.l.undo.as_ref().filter(|_| self.l.give_up.set.is_none())
+    fn moving_undo(&self, plan: &UndoPlan) -> Option<&UndoSql> {
+        self.l.undo.as_ref().filter(|_| self.l.action(plan.action).set.is_none())
     }
 
     /// A text of a SQL_ASCII database may not be valid UTF-8, so it's saved in hexadecimal.
@@ -73,7 +73,7 @@ impl LibraryBuilder<'_> {
 
     /// What the way back needs of the row `t`, as JSON.
     fn saved_values(&self, plan: &UndoPlan) -> String {
-        if let Some(undo) = self.moving_undo() {
+        if let Some(undo) = self.moving_undo(plan) {
             return undo.save.clone();
         }
         let pair =
@@ -103,7 +103,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// The give-up of [`LibraryBuilder::change`], which also returns what its undo needs.
-    pub(in crate::queue::act) fn give_up_saving(
+    pub(in crate::queue::act) fn change_saving(
         &self,
         case: ActionCase,
         aim: Aim,
@@ -149,27 +149,29 @@ impl LibraryBuilder<'_> {
     }
 
     /// Where given-up jobs are.
-    fn given_up_source(&self) -> RowSource {
-        let moved_to = self.moving_undo().and(self.l.sources(JobState::Failed).first());
+    fn given_up_source(&self, plan: &UndoPlan) -> RowSource {
+        let moved_to = self.moving_undo(plan).and(self.l.sources(JobState::Failed).first());
         moved_to.cloned().unwrap_or_default()
     }
 
     /// The row that a give-up has written. It may be in a table beside the job's.
-    fn written_row(&self) -> &str {
-        self.moving_undo().and_then(|undo| undo.locks.as_deref()).unwrap_or("t")
+    fn written_row(&self, plan: &UndoPlan) -> &str {
+        self.moving_undo(plan).and_then(|undo| undo.locks.as_deref()).unwrap_or("t")
     }
 
-    fn given_up_version(&self) -> String {
-        format!("{VERSION} || ' ' || {}.xmin::text", self.written_row())
+    fn given_up_version(&self, plan: &UndoPlan) -> String {
+        format!("{VERSION} || ' ' || {}.xmin::text", self.written_row(plan))
     }
 
-    /// `None` if the profile has no state for such jobs.
-    fn is_still_given_up(&self) -> Option<String> {
+    /// Whether a job is in the state in which the change has left it. `None` if the profile has no state for such jobs.
+    fn is_still_given_up(&self, plan: &UndoPlan) -> Option<String> {
         let mut conditions = Vec::new();
-        for source in
-            [JobState::Failed, JobState::Cancelled].iter().flat_map(|state| self.l.sources(*state))
-        {
-            if source.from == self.given_up_source().from {
+        let states = match plan.action {
+            JobAction::Postpone => JobAction::Postpone.states(),
+            _ => &[JobState::Failed, JobState::Cancelled],
+        };
+        for source in states.iter().flat_map(|state| self.l.sources(*state)) {
+            if source.from == self.given_up_source(plan).from {
                 conditions.push(self.is(source));
             }
         }
@@ -183,7 +185,7 @@ impl LibraryBuilder<'_> {
             let name = quote_ident(&column.name);
             values.push(if column.is_time { exactly(&format!("t.{name}")) } else { format!("t.{name}") });
         }
-        if self.moving_undo().is_some() {
+        if self.moving_undo(plan).is_some() {
             let error = self.l.job.error.as_deref().unwrap_or("null");
             let ended = self.ended(JobState::Failed);
             values.extend([self.id(), format!("({error})::text"), exactly(&ended)]);
@@ -210,11 +212,11 @@ impl LibraryBuilder<'_> {
         Statement::new(&fill!(
             "undo/candidates.sql",
             jobs,
-            written_row = self.written_row(),
+            written_row = self.written_row(plan),
             values_hash = self.values_hash(plan),
-            is_given_up = self.is_still_given_up().unwrap_or_else(|| "true".to_owned()),
-            version = self.given_up_version(),
-            from = self.from(&self.given_up_source()),
+            is_given_up = self.is_still_given_up(plan).unwrap_or_else(|| "true".to_owned()),
+            version = self.given_up_version(plan),
+            from = self.from(&self.given_up_source(plan)),
             is_job = self.is_saved_job(plan, lookup),
             fence,
             most = MOST_CANDIDATES
@@ -233,7 +235,7 @@ impl LibraryBuilder<'_> {
             return format!("t.ctid = split_part({id}, '/', 1)::tid");
         }
         if plan.key.is_empty() {
-            return self.by_id_in(&self.given_up_source(), id);
+            return self.by_id_in(&self.given_up_source(plan), id);
         }
         let mut conditions = Vec::new();
         for (at, column) in plan.key.iter().enumerate() {
@@ -243,19 +245,21 @@ impl LibraryBuilder<'_> {
         conditions.join(" and ")
     }
 
-    pub(in crate::queue::act) fn restore(&self, columns: &[SavedColumn]) -> Statement {
-        let way = match self.moving_undo() {
+    pub(in crate::queue::act) fn restore(&self, plan: &UndoPlan, columns: &[SavedColumn]) -> Statement {
+        let way = match self.moving_undo(plan) {
             Some(undo) => WayBack::by_moving(undo),
-            None => self.way_back_by_update(columns),
+            None => self.way_back_by_update(plan, columns),
         };
+        let audited_as =
+            if plan.action == JobAction::Postpone { ActionCase::RunNow } else { ActionCase::Retry };
         let restore = fill!(
             "undo/restore.sql",
             columns = self.target_columns(),
-            from = self.from(&self.given_up_source()),
-            version = self.given_up_version(),
+            from = self.from(&self.given_up_source(plan)),
+            version = self.given_up_version(plan),
             locked = way.locked,
             freed = self.apply(&way.action, &way.returning),
-            noted = self.note(ActionCase::Retry, &way.action),
+            noted = self.note(audited_as, &way.action),
             woke = self.wake_ups(JobAction::Retry),
             changed = way.changed,
             restored = way.restored,
@@ -266,10 +270,13 @@ impl LibraryBuilder<'_> {
         Statement::numbered(&parameters, &restore)
     }
 
-    fn way_back_by_update(&self, columns: &[SavedColumn]) -> WayBack {
+    fn way_back_by_update(&self, plan: &UndoPlan, columns: &[SavedColumn]) -> WayBack {
         let items: Vec<String> = columns.iter().map(|column| self.restoring(column)).collect();
         // A trigger may skip the update, or keep the state.
-        let is_kept = self.is_still_given_up().unwrap_or_else(|| "false".to_owned());
+        let is_kept = match self.is_still_given_up(plan) {
+            Some(condition) if plan.action == JobAction::GiveUp => condition,
+            _ => "false".to_owned(),
+        };
         WayBack {
             action: ActionSql { set: Some(items.join(",\n    ")), ..ActionSql::default() },
             locked: "t".to_owned(),

@@ -64,6 +64,7 @@ impl Queue {
             refuses_running_give_up: habits.refuses_running_give_up,
             give_up_kills: habits.give_up_kills,
             run_now_moves: habits.run_now_moves,
+            advises_postponing: habits.advises_postponing,
             refuses_pause: !self.offers_pause(),
             refuses_wake_up: self.wake_refusal().is_some(),
             limits: Vec::new(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::payload_fields::fields_in;
 use super::search_hints::{Hint, as_one_word};
 use crate::postgres::{Error, Session, text_column};
 use crate::queue::Queue;
@@ -35,7 +36,8 @@ impl Queue {
                 }
             }
         }
-        let names: BTreeSet<&str> = texts.iter().flat_map(|text| names_in(text)).collect();
+        let names: BTreeSet<&str> =
+            texts.iter().flat_map(|text| fields_in(text)).map(|field| field.name).collect();
         if names.contains(path) {
             return Ok(None);
         }
@@ -77,30 +79,4 @@ fn meant<'a>(typed: &str, known: &[&'a str]) -> Option<&'a str> {
     };
     let nearest = others().filter(overlaps).min_by_key(|name| squash(name).len().abs_diff(plain.len()));
     nearest.or_else(|| most_similar(typed, others()))
-}
-
-/// The words that stand where JSON, PHP, YAML or a properties file has a name.
-fn names_in(text: &str) -> Vec<&str> {
-    let is_letter = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.');
-    let mut names = Vec::new();
-    let mut rest = text;
-    while let Some(start) = rest.find(is_letter) {
-        let starts_line = text[..text.len() - rest.len() + start]
-            .trim_end_matches([' ', '-', ':'])
-            .chars()
-            .next_back()
-            .is_none_or(|c| c == '\n');
-        let tail = &rest[start..];
-        let (word, after) = tail.split_at(tail.find(|c| !is_letter(c)).unwrap_or(tail.len()));
-        let is_name = match after.trim_start_matches('\\').strip_prefix('"') {
-            Some(next) => next.trim_start().starts_with([':', ';']),
-            None => starts_line && after.starts_with([':', '=']),
-        };
-        if is_name {
-            // A private property of PHP follows a zero byte.
-            names.push(word.trim_start_matches("u0000"));
-        }
-        rest = after;
-    }
-    names
 }

@@ -6,6 +6,7 @@
 
 mod became_due;
 mod elsewhere;
+mod flood;
 mod held_back;
 mod last_give_up;
 mod leader;
@@ -27,6 +28,7 @@ pub(crate) const PERIODIC_READS: &[&dyn AnyRead] = &[
     &leader::READ,
     &poll::READ,
     &became_due::READ,
+    &flood::READ,
     &slow_claims::READ,
     &last_give_up::READ,
     &library_workers::READ,

@@ -1,6 +1,7 @@
 //! Builds the statements that read a queue.
 
 mod activity;
+mod common;
 mod ends;
 mod errors;
 mod failing_jobs;
@@ -23,6 +24,7 @@ mod search;
 use crate::queue::statement::parameters::NAMED_TYPES;
 
 pub(in crate::queue) use activity::{ActivityStatements, HeldBackSource};
+pub(in crate::queue) use common::Drawing;
 pub(crate) use ends::Record;
 pub(in crate::queue) use ends::{HASH, HistorySource, NUMBER};
 pub(crate) use failing_jobs::LISTED_JOBS;

@@ -39,6 +39,7 @@ migrations! {
     14 "claims",
     15 "lease_marks",
     16 "reconnects",
+    17 "postponed",
 }
 
 /// Migrations up to this version run together in one transaction. Later ones run one statement at a time, so that no
@@ -130,6 +131,7 @@ mod tests {
         0x6195_3820_e17c_93e4,
         0x4512_4f06_b976_e753,
         0xf2da_2f3a_3e40_adaa,
+        0x33e6_f776_3a36_c457,
     ];
 
     #[test]

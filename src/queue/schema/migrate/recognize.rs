@@ -189,6 +189,12 @@ const SIGNS: [&[Sign]; MIGRATIONS.len()] = [
                                             (select '_' || name from own union select '') s(suffix)))",
         ),
     ],
+    // V17
+    &[Other(
+        "an audit table that records postponed jobs",
+        "exists (select from pg_constraint k join relations r on r.oid = k.conrelid
+                 where r.name = 'actions' and pg_get_constraintdef(k.oid) like '%postpone%')",
+    )],
 ];
 
 impl Sign {

@@ -18,6 +18,7 @@ pub(in crate::queue) struct Habits {
     pub mover: Option<Mover>,
     pub run_now_moves: bool,
     pub refused: Vec<JobAction>,
+    pub advises_postponing: bool,
     pub puts_jobs_off: bool,
     pub attempt_limit: Option<u32>,
     pub refuses_running_give_up: bool,
@@ -48,6 +49,10 @@ impl Habits {
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
             run_now_moves: mover.is_some_and(|mover| mover.run_now_moves),
             refused,
+            advises_postponing: library
+                .postpone
+                .as_ref()
+                .is_some_and(|it| it.is_offered() && !it.is_not_advised),
             give_up_kills: library.case(ActionCase::GiveUpRunning).stop == Some(Stop::Kills),
             puts_jobs_off: job.is_put_off.is_some(),
             attempt_limit: library.attempt_limit,

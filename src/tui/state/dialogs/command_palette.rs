@@ -197,6 +197,9 @@ fn other_names(item: &Item) -> &'static [&'static str] {
         Item::Action(Action::Job(JobAction::GiveUp) | Action::GiveUpAll) => {
             &["cancel", "discard", "delete", "purge"]
         }
+        Item::Action(Action::Job(JobAction::Postpone) | Action::PostponeAll) => {
+            &["delay", "defer", "snooze", "reschedule"]
+        }
         _ => &[],
     }
 }

@@ -3,7 +3,7 @@
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
 use crate::model::{
-    ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, NextStep, Operation,
+    ActionEvent, Burst, Delay, Ending, Intent, JobAction, JobMatch, JobState, Moment, NextStep, Operation,
     Preview, Unknowns, Which,
 };
 use crate::search::parse_time_range;
@@ -75,6 +75,7 @@ impl Popup {
                 JobAction::Release => format!("Release job {id}"),
                 JobAction::Retry => format!("Retry job {id}"),
                 JobAction::GiveUp => format!("Give up job {id}"),
+                JobAction::Postpone => format!("Postpone job {id}"),
                 JobAction::RunNow => format!("Run job {id} now"),
             },
             Operation::Jobs { action, which: Which::All(only) | Which::Listed(only), .. } => match action {
@@ -87,12 +88,13 @@ impl Popup {
                 JobAction::Retry => "Retry failed jobs",
                 JobAction::GiveUp if only.live && only.ids.is_some() => "Give up stuck jobs",
                 JobAction::GiveUp => "Give up waiting jobs",
+                JobAction::Postpone => "Postpone waiting jobs",
                 JobAction::RunNow if only.state == Some(JobState::Blocked) => "Run blocked jobs now",
                 JobAction::RunNow => "Run scheduled jobs now",
             }
             .to_owned(),
             Operation::End { how, session, .. } => format!("{} pid {}", Popup::name_of(*how), session.pid),
-            Operation::Undo { .. } => "Undo a give-up".to_owned(),
+            Operation::Undo { .. } => "Undo".to_owned(),
             Operation::Wake { .. } => "Send a wake-up".to_owned(),
             Operation::Pause { on: true, .. } => "Pause".to_owned(),
             Operation::Pause { .. } => "Resume".to_owned(),
@@ -153,6 +155,15 @@ impl Popup {
     /// The burst that `b` narrows the jobs to.
     pub(in crate::tui) fn burst(&self) -> Option<Burst> {
         self.preview.as_ref()?.burst.filter(|_| self.can_narrow())
+    }
+
+    /// The time of a postponement, which `<` and `>` change.
+    pub(in crate::tui) fn delay(&self) -> Option<Delay> {
+        self.preview.as_ref()?.delay.filter(|_| self.narrowing.is_none() && self.is_unsent())
+    }
+
+    fn is_unsent(&self) -> bool {
+        self.phase == Phase::Asking || self.preview.as_ref().is_some_and(|it| it.refusal.is_some())
     }
 
     /// The older jobs that `o` adds.
@@ -248,6 +259,13 @@ impl Popup {
         {
             only.added_since = Some(Moment::At(burst.since));
             only.added_before = Some(Moment::At(burst.before));
+            return self.preview_again();
+        }
+        if let Key::Char(sign @ ('<' | '>')) = key
+            && let Some(shown) = self.delay()
+            && let Operation::Jobs { delay, .. } = &mut self.operation
+        {
+            *delay = if sign == '>' { shown.longer() } else { shown.shorter() };
             return self.preview_again();
         }
         if key == Key::Char('u')

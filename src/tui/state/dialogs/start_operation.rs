@@ -9,8 +9,8 @@ use super::release_lock;
 use super::table_view::Next;
 use crate::diagnosis::is_server_wide;
 use crate::model::{
-    Ending, Intent, JobAction, Now, Operation, Preview, Quality, Session, Which, WriteNeed, kind_within,
-    roots_of_wait, session_name,
+    Delay, Ending, Intent, JobAction, Now, Operation, Preview, Quality, Session, Which, WriteNeed,
+    kind_within, roots_of_wait, session_name,
 };
 use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
@@ -84,7 +84,12 @@ pub(in crate::tui::state) fn preview_jobs(
     now: Now,
 ) -> Option<Intent> {
     writable_queue(app, action.word(), now)?;
-    open(app, Operation::Jobs { queue, action, which, consent: Default::default() })
+    let mut delay = Delay::default();
+    if action == JobAction::Postpone {
+        let facts = app.finding_facts(now).filter(|facts| facts.sample.queue == queue);
+        delay.spare_per_job = facts.and_then(|facts| facts.spare_time_per_job());
+    }
+    open(app, Operation::Jobs { queue, action, which, consent: Default::default(), delay })
 }
 
 /// Asks the user to confirm `action` on the job of a dialog, which may be in another queue than the one shown.

@@ -56,6 +56,7 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
         }
         (TableEvent::Reading(_), _) => {}
         (TableEvent::Payloads(answer), _) => payloads::on_answer(app, answer),
+        (TableEvent::Common(found), _) => crate::tui::state::common::on_answer(app, *found),
         (TableEvent::Drain(event), _) => on_drain(app, event, now),
         (TableEvent::Saved { queue, path }, view) => {
             match view.filter(|view| view.next.is_some() && !view.needs_answer()) {

@@ -28,7 +28,7 @@ impl Journal {
             | Message::Backlog(_)
             | Message::Jobs(_)
             | Message::Job(_)
-            | Message::Table(TableEvent::Payloads(_))
+            | Message::Table(TableEvent::Payloads(_) | TableEvent::Common(_))
             | Message::Moments(_) => {
                 return;
             }

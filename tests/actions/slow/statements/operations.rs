@@ -26,7 +26,13 @@ fn operator(db: &Db) -> (Operator, Arc<Mutex<Vec<ActionEvent>>>) {
 
 async fn look(operator: &mut Operator, action: JobAction, which: Which) -> Preview {
     operator
-        .preview(&Operation::Jobs { queue: "jobs".into(), action, which, consent: Default::default() })
+        .preview(&Operation::Jobs {
+            queue: "jobs".into(),
+            action,
+            which,
+            consent: Default::default(),
+            delay: Default::default(),
+        })
         .await
         .unwrap()
 }

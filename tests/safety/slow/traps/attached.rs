@@ -116,6 +116,7 @@ async fn a_function_whose_owner_changed_between_operations_does_not_run() {
                 action: JobAction::Retry,
                 which,
                 consent: Default::default(),
+                delay: Default::default(),
             })
             .await
             .unwrap();

@@ -1,4 +1,4 @@
--- Each saved job comes with the place and the version of its row. The audit has this as a retry.
+-- Each saved job comes with the place and the version of its row. The audit has this as a retry, or as a run-now.
 with target as materialized (
   select pgwake_row.*, pgwake_n, pgwake_job -> 'was' as pgwake_was,
          -- An outcome keeps the wake-up from naming a job that isn't due.
