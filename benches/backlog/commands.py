@@ -25,8 +25,8 @@ from .link import Link
 ROUND_TRIP_S = 0.08
 SMALL = 2_000
 LEASES = 5
-#: The scheduled jobs, which are given up, are this part of the finished ones.
-FLOOD_PART = 100
+#: The scheduled jobs, which are postponed and given up, are this part of the finished ones.
+FLOOD_PART = 50
 
 
 @dataclass(frozen=True)
@@ -42,8 +42,8 @@ class Kind:
 OBAN = Kind(
     "Oban",
     TABLE,
-    """insert into oban_jobs (state, worker, scheduled_at)
-       select 'scheduled', 'Letter', localtimestamp + interval '1 day' from generate_series(1, {jobs})""",
+    """insert into oban_jobs (state, worker, args, scheduled_at)
+       select 'scheduled', 'Letter', '{{"tenant": 7}}', localtimestamp + interval '1 day' from generate_series(1, {jobs})""",
     """update oban_jobs set state = 'executing', completed_at = null, attempted_at = localtimestamp - interval '3 hours',
        attempted_by = array['gone'] where id <= {jobs}""",
 )
@@ -57,7 +57,8 @@ HAND_WRITTEN = Kind(
         "kind, payload, status, attempts, run_at, finished_at",
         f"'Mail', jsonb_build_object('order', {FIRST_ORDER} + n), 'done', 1, due, due",
     ),
-    "insert into mails (kind, run_at) select 'Letter', now() + interval '1 day' from generate_series(1, {jobs})",
+    """insert into mails (kind, payload, run_at)
+       select 'Letter', '{{"tenant": 7}}', now() + interval '1 day' from generate_series(1, {jobs})""",
     """update mails set status = 'running', finished_at = null, locked_by = 'gone', locked_until = now() - interval '1 hour'
        where id <= {jobs}""",
 )
@@ -92,7 +93,9 @@ STEPS = (
     Step("`job --list --payload`", "job --list --state done --payload", "order"),
     Step("`job --find`, the oldest job", f"job --find order={FIRST_ORDER + 50}", "Mail"),
     Step(f"`job release`, {LEASES} jobs", "job release --expired --live --yes", f"{LEASES} jobs released"),
-    Step("`job give-up`, 1 % of the table", "job give-up --type {flood} --yes", "jobs given up"),
+    Step("`job --common`, 2 % of the table", "job --type {flood} --common", "tenant = 7"),
+    Step("`job postpone` of those", "job postpone --type {flood} --by 2d --over 2h --yes", "jobs postponed"),
+    Step("`job give-up` of those", "job give-up --type {flood} --yes", "jobs given up"),
     Step("`job undo` of that", "job undo {file} --yes", "jobs restored"),
     Step("`status`", "status", "ready"),
     Step("`check`", "check --timeout 30s", "PGWAKE"),

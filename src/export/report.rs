@@ -13,7 +13,7 @@ use crate::diagnosis::series::Series;
 use crate::diagnosis::{Facts, Level, Problem, Stage, Watch, is_server_wide};
 use crate::model::{Audited, Reading, Sample, Server};
 use crate::text::error::hide_secrets;
-use crate::text::{age, count, counted, rate};
+use crate::text::{age, count, counted, list_names, rate};
 
 /// Queues in trouble that get a section.
 const QUEUES: usize = 8;
@@ -149,6 +149,45 @@ fn write_problem(out: &mut String, label: &str, row: &Problem, now: DateTime<Utc
     }
 }
 
+/// Problems that are over, and were one outage.
+struct Incident<'a> {
+    /// The one that has harmed most jobs.
+    row: &'a Problem,
+    /// The titles of the others.
+    others: Vec<&'a str>,
+}
+
+impl<'a> Incident<'a> {
+    /// Newest first.
+    fn of(solved: &[&'a Problem]) -> Vec<Self> {
+        let mut rows = solved.to_vec();
+        rows.sort_by_key(|row| std::cmp::Reverse((row.summary.error.is_some(), row.summary.jobs)));
+        let mut all: Vec<Self> = Vec::new();
+        for row in rows {
+            match all.iter_mut().find(|incident| incident.has(row)) {
+                Some(incident) if incident.row.summary.title == row.summary.title => {}
+                Some(incident) => incident.others.push(&row.summary.title),
+                None => all.push(Self { row, others: Vec::new() }),
+            }
+        }
+        all.sort_by_key(|incident| std::cmp::Reverse(incident.row.until));
+        all
+    }
+
+    /// At the same time, it had the same error, or it only says that jobs waited.
+    fn has(&self, row: &Problem) -> bool {
+        let began_before_end = |a: &Problem, b: &Problem| a.since.map(|since| since.at) <= b.until;
+        let is_alike = match (&self.row.summary.error, &row.summary.error) {
+            (Some(own), Some(other)) => {
+                own == other || self.row.summary.cause().is_some_and(|it| Some(it) == row.summary.cause())
+            }
+            (_, None) => row.finding.is_about_waiting_jobs() && !is_server_wide(self.row.finding),
+            (None, Some(_)) => false,
+        };
+        is_alike && began_before_end(self.row, row) && began_before_end(row, self.row)
+    }
+}
+
 impl QueueReport<'_> {
     fn has_news(&self) -> bool {
         self.diagnosis.level > Level::Ok
@@ -168,12 +207,16 @@ impl QueueReport<'_> {
                 write_problem(out, label, row, now);
             }
         }
-        for row in self.solved.iter().take(LINES) {
+        let incidents = Incident::of(&self.solved);
+        for Incident { row, others } in incidents.iter().take(LINES) {
             if is_first || !is_server_wide(row.finding) {
                 write_problem(out, "Over", row, now);
+                if !others.is_empty() {
+                    let _ = writeln!(out, "  - With it: {}", quoted(&list_names(others)));
+                }
             }
         }
-        let left_out = self.problems.len().saturating_sub(LINES) + self.solved.len().saturating_sub(LINES);
+        let left_out = self.problems.len().saturating_sub(LINES) + incidents.len().saturating_sub(LINES);
         if left_out > 0 {
             let _ = writeln!(out, "- {} left out", counted(left_out as u64, "more problem"));
         }

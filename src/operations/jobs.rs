@@ -123,7 +123,8 @@ impl Operator {
                 if !preview.differences.is_empty() && preview.typed_confirmation.is_none() {
                     preview.ask_to_type();
                 }
-                preview.warnings.extend(review.warnings.into_iter().chain(review.unchecked));
+                preview.warnings.extend(review.warnings);
+                preview.details.extend(review.unchecked.map(|why| format!(" {why}")));
             }
             None => preview.warnings.extend(caveats::comparison(queue, action, &preview.jobs)),
         }

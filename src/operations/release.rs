@@ -73,7 +73,11 @@ fn word_warnings(preview: &mut Preview) {
         _ if unsure.is_empty() => {}
         ([_], [warning]) => warnings.push((*warning).clone()),
         ([lease], _) => {
-            let worker = lease.holder.as_deref().unwrap_or("its worker");
+            let worker = lease
+                .holder
+                .as_deref()
+                .filter(|name| crate::model::Holder::is_name(name))
+                .unwrap_or("its worker");
             warnings.push(format!("The job may run twice, if {worker} is still running it."));
         }
         (_, []) => warnings.push("A job may run twice, if its worker is still running it.".to_owned()),

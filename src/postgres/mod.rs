@@ -47,6 +47,7 @@ pub(crate) use late_commit::Begun;
 pub(crate) use logins::{Turn, forget_wrong_password};
 pub(crate) use outages::{Outage, Outages};
 pub(crate) use privacy::{Privacy, on_plain_text};
+pub(crate) use query::SendSignal;
 pub(crate) use resting::read_waiting_wake_ups;
 pub(crate) use served_tables::{served_tables, word_for_table};
 pub(crate) use session::{DEADLINE, Param};

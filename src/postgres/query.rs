@@ -17,12 +17,24 @@ use crate::model::ErrorDetails;
 /// Time limit of a long read that a person waits for.
 const PATIENCE: Duration = Duration::from_secs(60);
 
+/// It's dropped when its statement is sent, which may first wait for a check of owners. So another statement can follow it.
+pub(crate) type SendSignal = Option<tokio::sync::oneshot::Sender<()>>;
+
 impl Session {
     /// Runs one statement. It's unnamed (unless `plan_once` is in effect), so it works behind poolers. Fails if the
     /// server refuses it, the session ends, or the deadline passes.
     pub async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        self.query_in_turn(sql, params, None).await
+    }
+
+    pub(crate) async fn query_in_turn(
+        &self,
+        sql: &str,
+        params: &[Param<'_>],
+        turn: SendSignal,
+    ) -> Result<Vec<Row>, Error> {
         // Boxed, or every future that runs statements grows by this one, and overflows the stack of a debug build.
-        let rows = Box::pin(self.approve_and_run(sql, params)).await;
+        let rows = Box::pin(self.approve_and_run(sql, params, turn)).await;
         if let Err(error) = &rows {
             self.doubts.note_failure(sql, error);
             let is_limit =
@@ -65,7 +77,12 @@ impl Session {
         first_row(self.query_catalog(sql, params).await?)
     }
 
-    async fn approve_and_run(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+    async fn approve_and_run(
+        &self,
+        sql: &str,
+        params: &[Param<'_>],
+        turn: SendSignal,
+    ) -> Result<Vec<Row>, Error> {
         let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
         if self.doubts.contains(sql) {
             self.approve(sql, &types).await?;
@@ -73,6 +90,7 @@ impl Session {
         // Preparing runs nothing, so it needn't wait for the approval.
         let (guard, plan) =
             join!(biased; self.approve(sql, &types), self.within(DEADLINE, self.plan(sql, params)));
+        drop(turn);
         self.within(DEADLINE, self.run_guarded(&guard?, sql, plan?.as_ref(), params)).await
     }
 

@@ -22,6 +22,13 @@ impl Job {
     pub fn runs(&self, driver: &Driver) -> usize {
         started(&driver.ledger, &self.number)
     }
+
+    /// When it first started, in seconds since 1970.
+    pub fn first_start(&self, driver: &Driver) -> Option<f64> {
+        let text = std::fs::read_to_string(&driver.ledger).ok()?;
+        let end = format!(" began {}", self.number);
+        text.lines().find_map(|line| line.strip_suffix(&end)?.parse().ok())
+    }
 }
 
 /// Counts how often the job with this name in the ledger has started so far.

@@ -15,6 +15,7 @@ mod driver;
 mod jobs;
 mod million;
 mod older;
+mod postpone;
 #[path = "../support/program.rs"]
 mod program;
 mod rows;
@@ -164,6 +165,9 @@ fn one(
     }
     if undo::LIBRARIES.contains(&name) {
         row.found.push(("jobs after an undo", runtime.block_on(undo::judge(name, &driver, &databases))));
+    }
+    if postpone::LIBRARIES.contains(&name) {
+        row.found.push(("postponed jobs", runtime.block_on(postpone::judge(name, &driver, &databases))));
     }
     if let Some(library) = unknowns::ALTERED.iter().find(|library| library.name == name) {
         row.found.push((

@@ -6,14 +6,14 @@
 //! PGWAKE_WRITE_DOCS=1 cargo test --test offline     # redraws the pictures from them
 //! ```
 //!
-//! `-- --ignored record_the_tour` makes the tour's recording, in two minutes.
+//! `-- --ignored record_the_tour` makes the tour's recording, in four minutes.
 //!
 //! Filling the notification queue would take gigabytes, so `compose` derives that recording from the calm one
 //! by raising the queue usage. Everything else is real, except that the server's address and the workers' host
 //! get neutral names, and the unused queue is left out.
 
 use std::fs::{self, File};
-use std::io::{BufReader, BufWriter, Read};
+use std::io::{BufWriter, Cursor, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -28,11 +28,17 @@ use tokio_postgres::{Client, NoTls};
 /// How long a scenario is recorded, in seconds. The overview's chart shows five minutes.
 const LENGTH: u64 = 320;
 /// How long the incident of the tour and the animated picture is recorded, in seconds.
-const INCIDENT: u64 = 146;
+const INCIDENT: u64 = 250;
 /// The seconds from the lock until its session is ended.
 const LOCKED: std::ops::Range<u64> = 76..120;
+/// The seconds at which both workers are killed, and at which the dashboard gets the keys `r` and `w`.
+const KILLED: u64 = 148;
+const RELEASE: u64 = 192;
+const DRAIN: u64 = 203;
+/// A question is open for this many seconds.
+const ASKED: u64 = 7;
 /// The seconds of the incident that show only in the graphs. They are kept without leases and job types, and with fewer samples.
-const SKIPPED: std::ops::Range<u64> = 4..58;
+const SKIPPED: [std::ops::Range<u64>; 3] = [4..58, 152..178, 222..238];
 /// How many seconds are kept from the end of a raw recording.
 const KEPT: u64 = 305;
 
@@ -58,6 +64,8 @@ struct Stage {
     server: Server,
     client: Client,
     workers: Vec<Child>,
+    /// To be typed into the dashboard.
+    keys: String,
 }
 
 impl Stage {
@@ -77,7 +85,7 @@ impl Stage {
                                    ('search.index', 2, '40 min', 'timeout after 30 s')) f (job_type, n, ago, error),
                            generate_series(1, n) i";
         client.batch_execute(failed).await.unwrap();
-        Self { server, client, workers: Vec::new() }
+        Self { server, client, workers: Vec::new(), keys: String::new() }
     }
 
     fn conninfo(&self) -> String {
@@ -154,7 +162,7 @@ async fn watch(name: &str, mut stage: Stage, length: u64, mut happens: impl Asyn
     let size = PtySize { rows: 36, cols: 120, pixel_width: 0, pixel_height: 0 };
     let pair = native_pty_system().openpty(size).unwrap();
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_pgwake"));
-    command.args(["--record", out.to_str().unwrap(), &stage.conninfo()]);
+    command.args(["--record", out.to_str().unwrap(), "--handler", "simulate", &stage.conninfo()]);
     command.env("TERM", "xterm-256color");
     command.env("TZ", "UTC");
     let mut child = pair.slave.spawn_command(command).unwrap();
@@ -165,11 +173,14 @@ async fn watch(name: &str, mut stage: Stage, length: u64, mut happens: impl Asyn
         while screen.read(&mut chunk).is_ok_and(|n| n > 0) {}
     });
     let mut beat = tokio::time::interval(Duration::from_secs(1));
+    let mut keyboard = pair.master.take_writer().unwrap();
     for second in 0..length {
         beat.tick().await;
         happens(&mut stage, second).await;
+        keyboard.write_all(std::mem::take(&mut stage.keys).as_bytes()).unwrap();
     }
-    std::io::Write::write_all(&mut pair.master.take_writer().unwrap(), b"q").unwrap();
+    // A question would come before the end of its worker.
+    child.kill().unwrap();
     child.wait().unwrap();
 }
 
@@ -246,7 +257,8 @@ async fn deaf() {
     .await;
 }
 
-/// A forgotten report keeps jobs locked until an operator ends its session.
+/// A forgotten report keeps jobs locked until an operator ends its session. Then the workers are killed, and the operator
+/// releases their jobs and starts the dashboard's worker.
 async fn incident() {
     let mut stage = Stage::build().await;
     for name in ["mail-worker-3", "mail-worker-4"] {
@@ -255,7 +267,7 @@ async fn incident() {
     let report = connect(&format!("{} application_name=nightly-report", stage.conninfo())).await;
     watch("incident", stage, INCIDENT, async |stage, second| {
         if !LOCKED.contains(&second) {
-            stage.enqueue(second, 300.0).await;
+            stage.enqueue(second, if second < KILLED { 300.0 } else { 20.0 }).await;
         }
         if second == LOCKED.start {
             // The report is first in line for the table, so no worker claims these jobs before it locks them.
@@ -274,6 +286,23 @@ async fn incident() {
             let end = "select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'nightly-report'";
             stage.client.query(end, &[]).await.unwrap();
         }
+        if second == KILLED - 2 {
+            let add = r#"select count(pgwake.enqueue('invoice.render', '{"ms": 4000}')) from generate_series(1, 4)"#;
+            stage.client.batch_execute(add).await.unwrap();
+        }
+        if second == KILLED {
+            stage.workers.iter_mut().for_each(|worker| worker.kill().unwrap());
+        }
+        let held = "select count(*) from pgwake.jobs where status = 'running'";
+        if second == RELEASE {
+            stage.keys = "r".to_owned();
+        } else if second == RELEASE + ASKED {
+            stage.keys = format!("{}\r", stage.client.query_one(held, &[]).await.unwrap().get::<_, i64>(0));
+        } else if second == DRAIN {
+            stage.keys = "w".to_owned();
+        } else if second == DRAIN + ASKED {
+            stage.keys = "\r".to_owned();
+        }
     })
     .await;
 }
@@ -291,14 +320,14 @@ fn compose() {
 }
 
 #[tokio::test]
-#[ignore = "takes two minutes and writes src/cli/screen/tour.jsonl; see the module"]
+#[ignore = "takes four minutes and writes src/cli/screen/tour.jsonl; see the module"]
 async fn record_the_tour() {
     fs::create_dir_all(raw()).unwrap();
     incident().await;
     let mut events = cut(read("incident"), INCIDENT + 1);
     let mut samples = 0;
     events.retain_mut(|event| {
-        if !SKIPPED.contains(&(event.mono_ms / 1000)) {
+        if !SKIPPED.iter().any(|seconds| seconds.contains(&(event.mono_ms / 1000))) {
             return true;
         }
         match &mut event.event {
@@ -317,8 +346,10 @@ async fn record_the_tour() {
 }
 
 fn read(name: &str) -> Vec<Stamped> {
-    let file = File::open(raw().join(name).with_extension("jsonl")).unwrap();
-    let recording = recording::read(BufReader::new(file)).unwrap();
+    let text = fs::read_to_string(raw().join(name).with_extension("jsonl")).unwrap();
+    let host = String::from_utf8(Command::new("hostname").output().unwrap().stdout).unwrap();
+    let recording =
+        recording::read(Cursor::new(text.replace(host.trim(), "app-1").replace("root@", "ada@"))).unwrap();
     assert_eq!(recording.broken, None);
     let mut events = recording.events;
     if name == "calm" {

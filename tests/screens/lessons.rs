@@ -131,7 +131,7 @@ fn the_question_is_on_top_the_conclusion_follows_the_steps_and_one_key_goes_on()
 
 #[test]
 fn a_step_that_sends_a_wake_up_has_its_notify_in_its_sql() {
-    for lesson in Lesson::ALL {
+    for lesson in Lesson::ALL.into_iter().filter(|lesson| !lesson.is_about_leases()) {
         let all: String = Played::new(events(lesson))
             .guide()
             .script

@@ -273,7 +273,7 @@ fn one_job_held_for(seconds: i64, change: impl FnOnce(&mut Sample)) -> App {
 #[test]
 fn a_run_of_over_five_minutes_without_a_usual_time_is_pending_unless_the_user_allows_it() {
     assert_line(&one_job_held_for(290, |_| {}), 3, &["✔ healthy"]);
-    assert_line(&one_job_held_for(495, |_| {}), 3, &["○ 1 job has run for 8m15s"]);
+    assert_line(&one_job_held_for(495, |_| {}), 3, &["○ 1 job runs long"]);
     let limits = Limits { longest_run_s: Some(600.0), ..Limits::default() };
     assert_line(&one_job_held_for(495, |s| s.ways.limits.push(limits)), 3, &["✔ healthy"]);
 }

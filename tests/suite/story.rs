@@ -171,7 +171,8 @@ impl Story {
     /// Makes the temporary table `story`, with a column for each field of a job and its `payload`.
     pub async fn load(&self, client: &Client) {
         let sql = "create temporary table story as
-            select *, jsonb_build_object('order', order_no, 'to', 'c' || n || '@shop.example') as payload
+            select *, jsonb_build_object('order', order_no, 'to', 'c' || n || '@shop.example',
+              'tenant', case when n > 92 then 'north' else 't' || n end) as payload
             from jsonb_to_recordset($1) as job(n int, order_no int, kind text, state text, added timestamptz, due timestamptz,
               started timestamptz, lease_end timestamptz, ended timestamptz, worker text, error text, attempts int,
               type_name text, holder text, error_line text, counter int)";

@@ -65,6 +65,7 @@ pub fn preview(operation: Operation, target: &str, typing: Option<(&str, &str)>,
         version: "1 1".into(),
         state: None,
         traits: None,
+        new_due: None,
     };
     preview.jobs = (1..=jobs).map(job).collect();
     preview

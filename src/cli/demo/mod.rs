@@ -39,7 +39,7 @@ pub struct DemoArgs {
     /// Seconds to run with --headless.
     #[arg(long, value_name = "N", default_value_t = 20, requires = "headless")]
     pub seconds: u64,
-    /// Begin with this lesson. With --headless, print what happened and end; an unexpected outcome is an error.
+    /// Begin with this lesson's question. With --headless, print what happened and end; an unexpected outcome is an error.
     #[arg(long, value_name = "NAME", value_parser = lesson)]
     pub lesson: Option<Lesson>,
     /// Show a dozen databases in one table, two of them in trouble.
@@ -97,10 +97,13 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
         ..DemoOptions::default()
     };
     let fallback = options.fallback;
-    let (demo, thread) = DemoThread::start(options, args.lesson)?;
+    // A recording doesn't wait for the class to guess.
+    let at_once = args.lesson.filter(|_| args.record.is_some());
+    let (demo, thread) = DemoThread::start(options, at_once)?;
     let mut setup = state::Setup::new(demo.conninfo().address());
     setup.label = Some("DEMO".to_owned());
     setup.faults = Fault::ALL.to_vec();
+    setup.first_lesson = args.lesson.filter(|_| at_once.is_none());
     setup.psql_command = Some(demo.psql_hint());
     setup.worker = state::WorkerSetup::Available { handler: "simulate".to_owned() };
     setup.fallback_s = fallback.as_secs_f64();

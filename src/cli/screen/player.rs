@@ -88,12 +88,16 @@ impl Player {
     ) -> Result<Self, Failure> {
         let events = AnyEvents(Box::new(events));
         let mut playback = screenshot::playback(about, events, |setup| Setup {
-            // The tour isn't read-only, because it shows the popup for terminating a session.
+            // The tour isn't read-only, because it shows the questions of its keys.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),
             faults: Vec::new(),
             // In the tour, a new user would take the colour of production for an alarm.
             bar: if steps.is_empty() { setup.bar } else { None },
-            worker: WorkerSetup::Unavailable { how: NO_SERVER.to_owned() },
+            worker: if steps.is_empty() {
+                WorkerSetup::Unavailable { how: NO_SERVER.to_owned() }
+            } else {
+                WorkerSetup::Available { handler: "simulate".to_owned() }
+            },
             ..setup
         })?;
         playback.end = end;

@@ -14,7 +14,7 @@ const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> 
     Step { from: Duration::from_secs(from), until: Duration::from_secs(until), keys, text }
 }
 
-/// They take a minute. The first has a minute of past.
+/// They take 90 s. The first has a minute of past.
 const STEPS: &[Step] = &[
     step(65, 73, "1", "Producers add jobs, and workers run them. The queue is healthy."),
     step(73, 82, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
@@ -23,7 +23,11 @@ const STEPS: &[Step] = &[
     step(105, 114, "5K", "K ends it. pgwake says what will happen, and asks first."),
     step(126, 134, "1", "The session is gone, and jobs get done again."),
     step(135, 141, "6", "6 shows each NOTIFY. It only wakes the workers, and they claim from the table."),
-    step(141, 144, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
+    step(184, 191, "1", "Both workers are killed. Their leases stay in the table, and new jobs pile up."),
+    step(191, 198, "1r", "r releases the leases of dead workers, so that their jobs can run again."),
+    step(203, 209, "1w", "w starts a worker in the dashboard, until yours are back."),
+    step(211, 220, "1", "It works the backlog off."),
+    step(244, 248, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
 ];
 
 pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {
@@ -68,6 +72,23 @@ mod tests {
     }
 
     #[test]
+    fn the_keys_r_and_w_show_their_questions() {
+        for (keys, question) in [("1r", "to confirm"), ("1w", "Start a worker in this program")] {
+            let step = STEPS.iter().find(|step| step.keys == keys).unwrap();
+            let mut player = player().unwrap();
+            let mut app = player.playback.app();
+            player.control(&Intent::Play(Play::PauseOrGoOn)).unwrap();
+            player.jump(player.playback.begin() + step.from);
+            player.sync(&mut app);
+            player.jump(player.playback.begin() + step.from + Duration::from_secs(2));
+            let now = player.sync(&mut app);
+            let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
+            let text: String = screen.content().iter().map(|cell| cell.symbol()).collect();
+            assert!(text.contains(question), "{text}");
+        }
+    }
+
+    #[test]
     fn the_first_alarm_is_the_one_that_the_captions_explain() {
         let seconds = STEPS.iter().flat_map(|step| step.from.as_secs()..step.until.as_secs());
         let mut verdicts = seconds.map(state_at).map(|(app, now)| app.diagnosis(now));
@@ -75,12 +96,12 @@ mod tests {
     }
 
     #[test]
-    fn the_tour_takes_a_minute_and_the_captions_that_speak_of_work_have_it_beside_them() {
+    fn the_tour_takes_90_s_and_the_captions_that_speak_of_work_have_it_beside_them() {
         let seconds: u64 = STEPS.iter().map(|step| (step.until - step.from).as_secs()).sum();
-        assert_eq!(seconds, 60, "the README says so");
+        assert_eq!(seconds, 90, "the README says so");
         for step in [&STEPS[0], &STEPS[5]] {
             let (mut app, now) = state_at(step.from.as_secs());
-            assert_eq!(app.playing().unwrap().length.as_secs(), 60);
+            assert_eq!(app.playing().unwrap().length.as_secs(), 90);
             let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
             let lines =
                 screen.content().chunks(100).map(|line| line.iter().map(|cell| cell.symbol()).collect());

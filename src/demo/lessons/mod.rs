@@ -1,5 +1,6 @@
 //! Lessons: each pauses the producers, does one thing, and checks what the server and the workers make of it.
 
+mod leases;
 mod plain_worker;
 mod pool;
 mod race;
@@ -56,6 +57,17 @@ fn expected(lesson: Lesson) -> &'static [&'static str] {
             "the next wake-up goes to that session, in the pool",
             "the worker hears nothing, and the job waits",
         ],
+        Lesson::LateWorker => &[
+            "B takes the row once A's lease has expired",
+            "A's late write changes nothing, because the token is B's",
+            "B's write counts",
+            "the message was sent twice",
+        ],
+        Lesson::CrashAfterSend => &[
+            "the table says PROCESSING, although the message is out",
+            "once the lease has expired, B sends it again",
+            "the receiver knows its key, and applies it once",
+        ],
     }
 }
 
@@ -99,7 +111,7 @@ impl Demo {
         queue::release_all_jobs(&session).await?;
         queue::postpone_jobs(&session, false).await?;
         let mut stage = Stage::new(self, session, guide).await?;
-        if !lesson.has_workers() {
+        if !lesson.has_workers() && !lesson.is_about_leases() {
             // Without them, messages in the outbox would become late.
             stage.start_workers().await;
         }
@@ -112,8 +124,14 @@ impl Demo {
             Lesson::WakeUpsLost => with_workers::wake_ups_lost(&mut stage).await?,
             Lesson::StartRace => race::start_race(&mut stage).await?,
             Lesson::PooledConnection => pool::pooled_connection(&mut stage).await?,
+            Lesson::LateWorker => leases::late_worker(&mut stage).await?,
+            Lesson::CrashAfterSend => leases::crash_after_send(&mut stage).await?,
         }
         stage.guide.until = Some(Utc::now());
+        if lesson.is_about_leases() {
+            // Earlier, they would have taken the lesson's message.
+            stage.start_workers().await;
+        }
         self.emit(Message::Guide(stage.guide.clone()));
         Ok((stage.guide, stage.steps))
     }

@@ -99,7 +99,11 @@ impl<'a> Stage<'a> {
         self.guide.script.actions.push(action);
         self.demo.emit(Message::Guide(self.guide.clone()));
         let moments = vec![TimedStep { at, step }];
-        let moments = Moments { queue: "jobs".to_owned(), who: who.clone(), moments };
+        let moments = Moments {
+            queue: self.guide.lesson.map_or("jobs", Lesson::queue).to_owned(),
+            who: who.clone(),
+            moments,
+        };
         self.demo.emit(Message::Moments(moments.clone()));
         self.steps.push(moments);
     }

@@ -2,7 +2,7 @@
 
 use super::{Facts, Judged, figures, finding};
 use crate::diagnosis::rule::queue_holders::with_holders;
-use crate::text::{age, percent};
+use crate::text::percent;
 
 finding! {
     name: "notify-queue-fills",
@@ -26,13 +26,5 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     let usage = &facts.sample.vitals.queue_usage;
     let judged = Judged::reaches(usage, facts.limits.queue_usage_critical, percent);
-    let left = usage.current().and_then(|usage| facts.sample.evidence.full_in(*usage));
-    let end = match (usage.current(), left) {
-        (Some(usage), _) if *usage >= 0.999 => "producers can't commit".to_owned(),
-        (_, Some(left)) => format!("full in {}, then producers can't commit", age(left)),
-        _ => "when it's full, producers can't commit".to_owned(),
-    };
-    let mut judged = with_holders(facts, judged);
-    judged.detail += &format!(" · {end}");
-    judged
+    with_holders(facts, judged)
 }

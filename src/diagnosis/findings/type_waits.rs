@@ -4,7 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::rule::summary::{NextStep, Summary};
 use crate::diagnosis::state::wake_ups::missing_link::about_unheard_wake_ups;
 use crate::diagnosis::state::workers::records::is_served;
 use crate::diagnosis::state::workers::signs_of_life::has_claim_in;
@@ -83,6 +83,16 @@ fn of_idle_workers(facts: Facts<'_>, why: &str) -> Judged {
 
 /// One more worker helps only if none is known to serve the type.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    if let (Some(Culprit::Type(name)), Some(own)) =
+        (row.culprits.first(), facts.sample.activity.own_priority.current())
+        && own.job_type == *name
+        && facts.why_unserved(name).is_none()
+        && facts.causes().iter().any(|cause| matches!(cause.blame, Blame::PassedOver { .. }))
+    {
+        let step =
+            NextStep::Do(format!("check their priority {}; others have {}", own.priority, own.of_others));
+        return vec![Summary { step: Some(step), ..row.without(Remedy::StartWorker) }];
+    }
     if let Some(Culprit::Type(name)) = row.culprits.first()
         && is_served(facts, name)
     {

@@ -105,9 +105,9 @@ fn with_step(facts: Facts<'_>, leases: &[&Lease], mut row: Summary) -> Summary {
 
 fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
     let leases = uncompared_runs(facts);
-    let Some(seconds) = leases.last().and_then(|lease| lease.known_run_s(facts.sample.taken_at)) else {
+    if leases.is_empty() {
         return row;
-    };
+    }
     let roster = facts.roster();
     let are_workers_replaced = leases.iter().all(|lease| {
         matches!(
@@ -116,8 +116,8 @@ fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
         )
     });
     let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
-    let verb = if leases.len() == 1 { "has" } else { "have" };
-    row.title = format!("{jobs} {verb} run for {}", age(seconds));
+    let verb = if leases.len() == 1 { "runs" } else { "run" };
+    row.title = format!("{jobs} {verb} long");
     Summary {
         stuck: Some(StuckJobs { are_workers_replaced, ..collect(&leases, false) }),
         ..with_step(facts, &leases, row)

@@ -56,31 +56,15 @@ pub(in crate::diagnosis) struct Problems {
 }
 
 impl Problems {
-    /// Names a consequence after its cause, which takes on its level. False if the line has no cause for it.
-    fn add_to_cause(&mut self, rows: &[Problem], finding: &Finding, judged: &Judged, level: Level) -> bool {
+    /// A consequence gives its level to its cause, and isn't named. False if the line has no cause for it.
+    fn add_to_cause(&mut self, rows: &[Problem], finding: &Finding, level: Level) -> bool {
         let row = rows.iter().find(|row| row.consequences.iter().any(|effect| effect.finding == finding));
         let Some(row) = row else { return false };
-        let Some(cause) = self.said.causes.iter_mut().find(|cause| cause.name == row.finding.name) else {
+        let Some(cause) = self.said.causes.iter().find(|cause| cause.name == row.finding.name) else {
             return false;
         };
-        let (worst, text) = &mut self.all[cause.at];
+        let (worst, _) = &mut self.all[cause.at];
         *worst = level.max(*worst);
-        if finding.title_for(judged) == row.summary.title {
-            return true;
-        }
-        *text += match (cause.has_effects, row.is_proven_cause()) {
-            (true, _) => " and ",
-            (false, true) => "; as a result, ",
-            (false, false) => "; also, ",
-        };
-        *text += finding.title_for(judged);
-        if let Some(Culprit::Type(name)) = judged.culprits.first()
-            && !name.is_empty()
-            && !row.summary.culprits.contains(&Culprit::Type(name.clone()))
-        {
-            *text += &format!(" ({name})");
-        }
-        cause.has_effects = true;
         true
     }
 
@@ -260,18 +244,14 @@ fn check_findings(
             problems.pending.push(format!("{text} (pending)"));
         } else if place > 0 && finding.is_harm() {
             // Its cause has the figures.
-            if !problems.add_to_cause(&assessment.problems, finding, judged, finding.level) {
+            if !problems.add_to_cause(&assessment.problems, finding, finding.level) {
                 problems
                     .all
                     .push((finding.level, format!("{}: {}", sample.queue, finding.title_for(judged))));
             }
-        } else if !problems.add_to_cause(&assessment.problems, finding, judged, finding.level_for(judged)) {
+        } else if !problems.add_to_cause(&assessment.problems, finding, finding.level_for(judged)) {
             let text = describe_problem(sample, finding, judged, &mut problems.said);
-            problems.said.causes.push(SaidCause {
-                name: finding.name,
-                at: problems.all.len(),
-                has_effects: false,
-            });
+            problems.said.causes.push(SaidCause { name: finding.name, at: problems.all.len() });
             problems.all.push((finding.level_for(judged), text));
         }
     }
@@ -309,7 +289,6 @@ struct SaidCause {
     name: &'static str,
     /// Its place in [`Problems::all`].
     at: usize,
-    has_effects: bool,
 }
 
 /// The two worst problems have at least their first fact. Others have only a title once the text is long. A problem about
@@ -383,7 +362,7 @@ fn check_figure(
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
                 if let Some((finding, judged)) = found {
-                    if !problems.add_to_cause(&assessment.problems, finding, judged, level) {
+                    if !problems.add_to_cause(&assessment.problems, finding, level) {
                         let text = describe_problem(sample, finding, judged, &mut problems.said);
                         problems.all.push((level, text));
                     }
@@ -531,7 +510,7 @@ mod tests {
         assert_eq!(level.exit_code(), 2);
         assert!(
             line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, none was started, or all have ended · ≥10,000 ready, the oldest for 75.0s; ")
-                && line.contains("; as a result, oldest ready job is late | "),
+                && !line.contains("oldest ready job is late"),
             "{line}"
         );
         // a warning outranks an unknown

@@ -17,6 +17,12 @@ fn action(name: &str) -> Option<Action> {
 }
 
 impl Finding {
+    /// The paragraph of its runbook that says what it means.
+    pub(crate) fn meaning(&self) -> String {
+        let after = self.runbook.split_once("## What it means\n").map_or("", |(_, after)| after);
+        after.split("\n\n").next().unwrap_or_default().replace('\n', " ").replace('`', "")
+    }
+
     /// Actions whose keys the runbook mentions.
     pub fn actions(&self) -> impl Iterator<Item = Action> + '_ {
         self.runbook.split("{key:").skip(1).filter_map(|rest| action(rest.split_once('}')?.0))

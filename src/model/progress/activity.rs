@@ -52,6 +52,8 @@ pub struct Activity {
     /// Jobs per second that became due lately and are still ready. Read only while there's a backlog.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub became_due: Reading<f64>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub own_priority: Reading<OwnPriority>,
     /// Unread unless most of a large backlog was added in one burst.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub flood: Reading<crate::model::Flood>,
@@ -453,6 +455,15 @@ impl Pace {
     pub(crate) fn last_work(&self) -> Option<DateTime<Utc>> {
         self.only_restarts_since.or(self.last_progress)
     }
+}
+
+/// The type that has waited longest has a priority that no open job of another type has.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OwnPriority {
+    pub job_type: String,
+    pub priority: String,
+    /// One of theirs.
+    pub of_others: String,
 }
 
 /// How work moves, by the table's times and by what pgwake has seen since it started.

@@ -74,6 +74,11 @@ impl RosterClient {
         }
     }
 
+    /// The longest time between two of its claims, once it has shown a rhythm.
+    pub(crate) fn claims_every(&self) -> Option<TimeDelta> {
+        (self.pauses >= REGULAR_FROM).then_some(self.longest_pause)
+    }
+
     pub(crate) fn is_hung(&self) -> bool {
         matches!(self.state, ClientState::Hung(_))
     }

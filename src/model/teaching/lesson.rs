@@ -8,7 +8,7 @@ use crate::model::{Injection, LessonScript};
 
 text_enum! {
     name:
-    /// Shows one property of LISTEN and NOTIFY.
+    /// Shows one property of LISTEN and NOTIFY, or of leases.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "kebab-case")]
     pub enum Lesson {
@@ -20,6 +20,8 @@ text_enum! {
         WakeUpsLost = "wake-ups-lost",
         StartRace = "start-race",
         PooledConnection = "pooled-connection",
+        LateWorker = "late-worker",
+        CrashAfterSend = "crash-after-send",
     }
 }
 
@@ -29,6 +31,18 @@ impl Lesson {
     pub(crate) const SCANS_FIRST: &str = "scans first";
     pub(crate) const LISTENS_FIRST: &str = "listens first";
     pub(crate) const POOL: [&str; 2] = ["session 1", "session 2"];
+    /// The two workers of the lessons about leases.
+    pub const RELAYS: [&str; 2] = ["worker A", "worker B"];
+
+    /// Whether it plays on the outbox, and is about leases instead of wake-ups.
+    pub fn is_about_leases(self) -> bool {
+        matches!(self, Self::LateWorker | Self::CrashAfterSend)
+    }
+
+    /// The demo's queue in which it plays.
+    pub(crate) fn queue(self) -> &'static str {
+        if self.is_about_leases() { "outbox" } else { "jobs" }
+    }
 
     /// The lesson's own sessions that have a timeline, apart from the producer.
     pub(crate) fn sessions(self) -> &'static [&'static str] {
@@ -36,13 +50,14 @@ impl Lesson {
             Self::ListenerInTransaction => &[Self::SESSION],
             Self::StartRace => &[Self::SCANS_FIRST, Self::LISTENS_FIRST],
             Self::PooledConnection => &Self::POOL,
+            Self::LateWorker | Self::CrashAfterSend => &Self::RELAYS,
             _ => &[],
         }
     }
 
     /// Whether the demo's workers take jobs. They can't show a mistake that pgwake's worker doesn't make.
     pub(crate) fn has_workers(self) -> bool {
-        !matches!(self, Self::StartRace | Self::PooledConnection)
+        !matches!(self, Self::StartRace | Self::PooledConnection) && !self.is_about_leases()
     }
 
     /// Its place among the lessons, from 1.
@@ -66,6 +81,23 @@ impl Lesson {
             Self::WakeUpsLost => "What if no wake-up arrives at all?",
             Self::StartRace => "A worker scans, and then listens. What can it miss?",
             Self::PooledConnection => "What does a worker hear if it listens through a pool?",
+            Self::LateWorker => "A comes back after B took its row. Whose write counts?",
+            Self::CrashAfterSend => "A worker sends, and dies. What happens next?",
+        }
+    }
+
+    /// The whole question, for the class to guess before the lesson begins.
+    pub(crate) fn riddle(self) -> &'static str {
+        match self {
+            Self::LateWorker => {
+                "A's lease expires, and B takes the row. Then A comes back and writes \"sent\". \
+                 Which write counts, and how often was the message sent?"
+            }
+            Self::CrashAfterSend => {
+                "A worker sends, and dies before it records that. \
+                 What does the table say, what happens next, and what saves the receiver?"
+            }
+            _ => self.question(),
         }
     }
 
@@ -80,6 +112,10 @@ impl Lesson {
             Self::WakeUpsLost => "without wake-ups, the timer finds every job: late, not lost",
             Self::StartRace => "in the race at the start, a scan before LISTEN misses a job",
             Self::PooledConnection => "a pooled connection keeps the LISTEN, and the worker hears nothing",
+            Self::LateWorker => "the token stops a late write, but not the message that was sent",
+            Self::CrashAfterSend => {
+                "after a crash, a message is sent again, and its key saves the receiver"
+            }
         }
     }
 
@@ -108,6 +144,12 @@ impl Lesson {
             Self::PooledConnection => {
                 "LISTEN belongs to the server's session. Give it a connection of its own, \
                  and bypass your pool and PgBouncer."
+            }
+            Self::LateWorker => {
+                "An expired lease doesn't stop its worker. Write each result with the lease's token, and renew the lease of a slow job."
+            }
+            Self::CrashAfterSend => {
+                "Sending and recording can't share a transaction. So give each message a key, and let the receiver apply a key once."
             }
         }
     }

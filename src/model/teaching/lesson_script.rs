@@ -43,6 +43,9 @@ pub enum SessionStage {
     /// The worker has this session from the pool.
     Lent,
     InPool,
+    /// It has a lease, and does nothing.
+    Stalled,
+    Dead,
     Idle,
 }
 

@@ -163,6 +163,12 @@ impl Lease {
         self.since.or(self.run.first_seen)
     }
 
+    /// A lease whose start wasn't seen has begun before its own end.
+    pub(crate) fn shown_start(&self) -> Option<DateTime<Utc>> {
+        let start = self.known_start()?;
+        Some(self.expires.filter(|_| !self.is_start_known()).map_or(start, |end| start.min(end)))
+    }
+
     /// If not, the job may have started long before [`Lease::known_start`].
     pub(crate) fn is_start_known(&self) -> bool {
         self.since.is_some() || self.run.is_start_seen

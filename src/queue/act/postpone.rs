@@ -102,7 +102,8 @@ mod tests {
         };
         let mut jobs = Vec::from_iter((0..due.len()).map(job));
         let due_s = due.iter().enumerate().map(|(id, minutes)| (id.to_string(), minutes * 60.0)).collect();
-        let delay = Delay { by: Duration::from_mins(by), over: Duration::from_mins(over) };
+        let delay =
+            Delay { by: Duration::from_mins(by), over: Duration::from_mins(over), spare_per_job: None };
         spread(
             &mut jobs,
             &due_s,

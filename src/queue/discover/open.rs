@@ -283,6 +283,7 @@ impl Table {
                 .filter(|c| c.base_type == "bytea")
                 .map(|c| c.name.clone())
                 .collect(),
+            priority: super::recognize::priority(&self.shape).map(|column| column.name.clone()),
             not_null: self.shape.columns.iter().filter(|c| c.not_null).map(|c| c.name.clone()).collect(),
             timeless: self
                 .shape

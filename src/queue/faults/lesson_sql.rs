@@ -39,6 +39,30 @@ pub(crate) const FINISH_JOBS: &str =
 /// A claim registers its worker, which would later count as dead.
 pub(crate) const FORGET_WORKER: &str = "delete from pgwake.workers where name = 'me'";
 
+/// Stands for whoever gets the messages. It applies a key once, however often that's delivered.
+pub(crate) const NEW_RECEIVER: [&str; 2] = [
+    "drop table if exists public.receiver",
+    "create table public.receiver (idempotency_key text primary key, deliveries int not null default 1)",
+];
+pub(crate) const ADD_MESSAGE: &str = "insert into pgwake.outbox (topic) values ('receipt')";
+/// A session keeps what it has claimed in a table of its own, as a worker does in its memory.
+pub(crate) const FORGET_MESSAGE: &str = "drop table if exists pg_temp.mine";
+pub(crate) const SHOW_MINE: &str = "select id from mine";
+pub(crate) const SEND_MESSAGE: &str = "insert into public.receiver as r select idempotency_key from mine \
+     on conflict (idempotency_key) do update set deliveries = r.deliveries + 1 returning deliveries";
+pub(crate) const RECORD_SENT: &str = "select id from mine where pgwake.finish_message(id, lease_token)";
+pub(crate) const SHOW_MESSAGE: &str = "select status, locked_by, locked_until < now() as has_expired \
+     from pgwake.outbox where topic = 'receipt' order by id desc limit 1";
+pub(crate) const SHOW_RECEIVER: &str = "select deliveries from public.receiver";
+pub(crate) const DIE: &str = "select pg_terminate_backend(pg_backend_pid())";
+pub(crate) const FORGET_RELAYS: &str = "delete from pgwake.workers where name in ('worker A', 'worker B')";
+
+pub(crate) fn claim_message(worker: &str, lease_s: u64) -> String {
+    format!(
+        "create temp table mine as select * from pgwake.claim_messages('{worker}', '{{receipt}}', 1, '{lease_s} s')"
+    )
+}
+
 /// Pages of the notification queue that can't be reused yet. The queue has 2^20 pages of 8 kB.
 pub(crate) const NOTIFICATION_PAGES: &str = "select ceil(pg_notification_queue_usage() * 1048576)::int8";
 

@@ -31,6 +31,8 @@ pub(super) struct Types {
     pub creation: Option<String>,
     /// Names of the columns with a built-in integer type.
     pub integers: Vec<String>,
+    /// The column that looks like a priority.
+    pub priority: Option<String>,
     /// Names of the `bytea` columns.
     pub bytes: Vec<String>,
     /// Names of the columns that are never null.

@@ -39,9 +39,9 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    let has_notify_queue = rows > figures::SMALLEST && figures::notify_queue::has_row(ui);
-    let spare = rows.saturating_sub(figures::SMALLEST + u16::from(has_notify_queue));
-    let heights = figures::Heights::new(spare, has_notify_queue);
+    let shapes = figures::Shapes::of(ui, rows);
+    let spare = rows.saturating_sub(figures::SMALLEST + u16::from(shapes.has_notify_queue));
+    let heights = figures::Heights::new(spare, shapes);
     figures::draw(ui, buf, charts, heights);
     lists
 }
@@ -59,7 +59,7 @@ fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     Rect { width: area.width - width, ..area }
 }
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
+fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
     let (title, rows) = fitting(ui, usize::from(pane.width - 4), pane.height.saturating_sub(2).into());
     let inner = paint::draw_padded_panel(ui, buf, pane, &[ui.piece(title, Role::Title)], Role::Border);
     paint::draw_lines(buf, inner, &rows);

@@ -6,7 +6,7 @@ use super::page::{Page, without_error};
 use crate::config::keys::Action;
 use crate::diagnosis::views::quieting::Quieting;
 use crate::diagnosis::views::work::describe_work;
-use crate::diagnosis::{Level, Problem, Remedy, ShownFacts, Stage, StuckJobs};
+use crate::diagnosis::{Level, Problem, Remedy, ShownFacts, Stage, Story, StuckJobs};
 use crate::model::Holder;
 use crate::model::JobAction;
 use crate::text::{age, counted};
@@ -94,8 +94,12 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         return super::EVIDENCE.to_owned();
     }
     let unserved = facts.and_then(|facts| row.quieting_of_unserved(facts));
-    if let Some(quieting) =
-        facts.and_then(|facts| row.quieting(facts)).filter(|it| Some(it) != unserved.as_ref())
+    let is_critical = |other: &Problem| other.level() == Level::Critical && !other.is_same(row);
+    let would_stay = app.problem_rows(page.ui.now).iter().any(is_critical)
+        || row.consequences.iter().any(|it| is_critical(it) && !it.finding.is_about_waiting_jobs());
+    if let Some(quieting) = facts
+        .and_then(|facts| row.quieting(facts))
+        .filter(|it| Some(it) != unserved.as_ref() && !would_stay)
     {
         page.heading("If this is normal");
         configuration(page, &quieting);
@@ -105,7 +109,13 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         offer(page, Action::Job(JobAction::GiveUp), Some("give up its jobs, or else ignore its alerts"));
         configuration(page, quieting);
     }
-    if !row.is_quiet() {
+    // Such a problem has its level whatever the jobs do.
+    if matches!(row.finding.story(), Story::Own(_)) && row.finding.level == Level::Critical {
+        if row.level() == Level::Critical {
+            page.heading("Why it's critical");
+            page.text(&row.finding.meaning(), Role::Text);
+        }
+    } else if !row.is_quiet() {
         work(page);
     }
     summary.title.clone()

@@ -93,7 +93,7 @@ pub(super) fn list_leases(
         [
             vec![ui.piece(text, marked_role(ui, mark, Role::Text))],
             vec![
-                ui.piece(held_text(lease.known_start(), lease.is_start_known(), sampled_at(ui)), Role::Dim),
+                ui.piece(held_text(lease.shown_start(), lease.is_start_known(), sampled_at(ui)), Role::Dim),
             ],
         ]
         .concat()

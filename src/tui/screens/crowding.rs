@@ -1,15 +1,13 @@
 //! Whether the lists of a screen need room that the pane beside them has.
 
 use super::job_types;
+use super::sections::FRAME;
 use crate::model::{Cause, JobRow};
 use crate::tui::Ui;
 use crate::tui::state::Screen;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
 use crate::tui::widgets::column_widths::cuts_text;
-
-/// Cells of a panel's frame and padding.
-const FRAME: u16 = 4;
 
 /// Whether a name or an error is cut in panels of this width. Lists remember their widest texts, so the answer is steady.
 pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {

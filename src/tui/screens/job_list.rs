@@ -6,6 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::sections::Sections;
 use crate::config::keys::Action;
 use crate::diagnosis::views::sums;
 use crate::model::{Holder, JobList, JobRow, JobState, SearchProgress};
@@ -159,33 +160,39 @@ fn understood(ui: Ui<'_>, list: &JobList) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(" · "))
 }
 
-/// The selected type's latest jobs. They have no cursor.
-pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
+/// Those of the selected type that have ended or failed, the newest first. The counts say enough about the others.
+pub(super) fn latest_jobs(ui: Ui<'_>) -> Vec<&JobRow> {
+    let Some((list, _)) = ui.app.latest_jobs().and_then(|view| view.list.as_ref()) else {
+        return Vec::new();
+    };
+    let has_ended = |job: &&JobRow| job.error.is_some() || job.state.is_some_and(JobState::is_finished);
+    let mut jobs = Vec::from_iter(list.jobs.value().into_iter().flatten().filter(has_ended));
+    jobs.sort_by_key(|job| Reverse(last_change(job, list.taken_at)));
+    jobs
+}
+
+/// They have no cursor. `lines` includes the heading.
+pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, page: &mut Sections, lines: u16) {
+    let Some(view) = ui.app.latest_jobs() else { return };
     let name = if view.title.is_empty() { "(no type)" } else { &view.title };
     let open = ui.app.keys().key_text(Action::Open);
     let title = [
         ui.piece(format!("Latest jobs of {}", shorten_middle(name, 40)), Role::Title),
         ui.piece(format!(" · {open} lists more"), Role::Dim),
     ];
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
-    let list = view.list.as_ref().map(|(list, _)| list);
-    let mut jobs: Vec<&JobRow> = list.and_then(|list| list.jobs.value()).into_iter().flatten().collect();
-    let read_at = list.map(|list| list.taken_at).unwrap_or_default();
-    jobs.sort_by_key(|job| Reverse(last_change(job, read_at)));
+    page.heading(ui, buf, &title, false);
+    let inner = page.take_wide(lines - 1);
+    let jobs = latest_jobs(ui);
     let id_width =
         jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(usize::from(inner.width / 6).max(12));
-    let mut lines: Vec<Vec<Piece>> = jobs.iter().map(|job| latest_line(ui, job, id_width)).collect();
-    if lines.is_empty() {
-        let none = match list.map(|list| &list.progress) {
-            Some(progress) if progress.is_running => "loading …",
-            Some(progress) if progress.share.is_some() => "none among the newest rows",
-            _ => "the table has none",
-        };
-        let (text, role) = empty_list(list.map(|list| &list.jobs), none);
-        lines.push(vec![ui.piece(text, role)]);
-    }
-    for (y, line) in (inner.y..inner.bottom()).zip(&lines) {
-        paint::draw_line(buf, inner.x + 3, y, inner.width.saturating_sub(3), line);
+    for (y, job) in (inner.y..inner.bottom()).zip(jobs) {
+        paint::draw_line(
+            buf,
+            inner.x + 3,
+            y,
+            inner.width.saturating_sub(3),
+            &latest_line(ui, job, id_width),
+        );
     }
 }
 

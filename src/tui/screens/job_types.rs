@@ -1,8 +1,8 @@
 //! The list of job types: their counts, rates and trends.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Constraint, Layout, Rect};
 
+use super::sections::{NARROWEST_GRAPH, Sections};
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, reach, time_ago};
 use crate::model::{Backlog, JobGroups, JobState, Quality, TableFacts};
 use crate::text::{age, ago, at_most_ago, bytes_count, count, counted, millis, percent, rate, width};
@@ -10,10 +10,9 @@ use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, ColumnName, List, TypeColumn, TypeLine};
 use crate::tui::state::table::Column;
-use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::figures::Axis;
+use crate::tui::widgets::column_widths::{favour, least_room};
 use crate::tui::widgets::figures::row_graphs::{self, Subject};
-use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, whole_seconds, with_quality};
 use crate::tui::{Role, Ui};
 
@@ -22,27 +21,38 @@ const RATES_ARE_STALE_S: f64 = 30.0;
 /// In a smaller table, dead rows slow nothing down.
 const LARGE_TABLE_BYTES: u64 = 10_000_000;
 
-pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let is_current = ui.app.list() == List::Types;
-    let border = if is_current { Role::Focus } else { Role::Border };
+/// `lines` includes the heading.
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, page: &mut Sections, lines: u16) {
     let mut title = vec![ui.piece("Jobs by type", Role::Title)];
     title.extend(title_notes(ui));
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
-    let [rows, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(inner);
-    let columns = columns(ui, inner.width);
+    page.heading(ui, buf, &title, ui.app.list() == List::Types && ui.app.selected_trait().is_none());
+    let footnotes = footnotes(ui);
+    let place = page.take(lines.saturating_sub(1 + footnotes.len() as u16));
+    let columns = columns(ui, place.texts.width);
     let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty: without_rows(ui) };
+    let draw = |buf: &mut Buffer, area, line: &TypeLine| {
+        let graph = row_graphs::of_type(ui, place.axis, Subject::One(&line.job_type));
+        row_graphs::draw(ui, buf, area, place.axis, graph)
+    };
     let look = Look {
         mark: Some(&|line: &TypeLine| ui.app.type_mark(&line.job_type)),
         wrapped: None,
-        graphs: None,
+        graphs: Some(Graphs { area: place.graphs, draw: &draw, may_grow: true }),
     };
-    grid.draw(ui, buf, rows, look, |line, w| type_row(ui, line, w));
-    if below.height > 0
-        && let Some(facts) = ui.app.backlog().and_then(|b| b.table.value())
-        && facts.table_bytes >= LARGE_TABLE_BYTES
-    {
-        paint::draw_line(buf, below.x, below.y, below.width, &table_size(ui, facts));
-    }
+    grid.draw(ui, buf, place.texts, look, |line, w| type_row(ui, line, w));
+    paint::draw_lines(buf, page.take_wide(footnotes.len() as u16), &footnotes);
+}
+
+pub(super) fn footnotes(ui: Ui<'_>) -> Vec<Vec<Piece>> {
+    let facts = ui.app.backlog().and_then(|backlog| backlog.table.value());
+    Vec::from_iter(facts.filter(|it| it.table_bytes >= LARGE_TABLE_BYTES).map(|it| table_size(ui, it)))
+}
+
+/// The columns that matter most come first, and the graphs get up to a third. A tall row has further lines for its figures.
+pub(super) fn graph_cells(ui: Ui<'_>, room: u16, is_tall: bool) -> u16 {
+    let needed = least_room(&columns(ui, room), ui.app.table(List::Types), if is_tall { 0 } else { 2 });
+    let cells = room.saturating_sub(needed + 2).min(room / 3);
+    if cells < NARROWEST_GRAPH { 0 } else { cells }
 }
 
 fn without_rows(ui: Ui<'_>) -> (String, Role) {
@@ -55,13 +65,13 @@ fn without_rows(ui: Ui<'_>) -> (String, Role) {
 pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
     let mut columns = TypeColumn::columns();
     favour(&mut columns, TypeColumn::Name, room / 3, ui.app.table(List::Types), room);
-    // The Overview has the present, so a narrow Jobs screen has what the table remembers.
     for (column, name) in columns.iter_mut().zip(TypeColumn::ALL) {
         column.rank = match name {
-            TypeColumn::LastDone | TypeColumn::RunP50 => 1,
-            TypeColumn::DoneInDay | TypeColumn::FailedInDay => 3,
-            TypeColumn::DoneRate | TypeColumn::FailRate | TypeColumn::WaitP95 | TypeColumn::RunP95 => 4,
-            TypeColumn::Trend => 6,
+            TypeColumn::DoneRate | TypeColumn::RunP50 => 1,
+            TypeColumn::WaitP50 | TypeColumn::LastDone => 2,
+            TypeColumn::Running | TypeColumn::FailRate => 3,
+            TypeColumn::DoneInDay | TypeColumn::FailedInDay | TypeColumn::Scheduled => 4,
+            TypeColumn::WaitP95 | TypeColumn::RunP95 => 5,
             _ => column.rank,
         };
     }
@@ -199,6 +209,12 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
         TypeColumn::Ready => jobs(JobState::Ready, line.jobs[0], cells),
         TypeColumn::Oldest => grid::right_cell(ui, &oldest, cells, oldest_role),
         TypeColumn::Running => jobs(JobState::Running, line.jobs[2], cells),
+        TypeColumn::DoneRate if let Some(least) = line.least_done => {
+            grid::right_cell(ui, &format!("≥{}", rate(least).trim_end_matches("/s")), cells, role)
+        }
+        TypeColumn::RunP50 if let Some(longest_s) = line.longest_usual_run_s => {
+            grid::right_cell(ui, &format!("≤{}", age(longest_s.max(0.1))), cells, role)
+        }
         TypeColumn::DoneRate => rate_cell(ui, line.rates.and_then(|rates| rates.done), cells, Role::Text),
         TypeColumn::FailRate => rate_cell(ui, line.rates.map(|rates| rates.failed), cells, Role::Failed),
         TypeColumn::Failed if line.retrying > 0 && line.jobs[3] <= Some(0) && has_all_failed(b) => {
@@ -221,7 +237,6 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
             cells,
             if day.deaths == Some(0) { Role::Dim } else { Role::Warn },
         ),
-        TypeColumn::Trend => trend_cell(ui, &line.job_type, cells),
     })
 }
 
@@ -299,19 +314,6 @@ fn rate_cell(ui: Ui<'_>, per_second: Option<f64>, cells: usize, role: Role) -> V
     let quality = if is_whole { Quality::Exact } else { Quality::Estimate };
     let role = if per_second == 0.0 || ui.app.is_stale(ui.now) { Role::Dim } else { role };
     grid::right_cell(ui, &with_quality(quality, rate(per_second).trim_end_matches("/s")), cells, role)
-}
-
-/// The type's graph of the Overview, for the last five minutes.
-fn trend_cell(ui: Ui<'_>, job_type: &str, cells: usize) -> Vec<Piece> {
-    let bars = row_graphs::of_type(ui, Axis::with_span(ui, 300, cells as u16), Subject::One(job_type));
-    let mut pieces = Vec::new();
-    for bar in bars {
-        let (symbol, style) = bar
-            .and_then(|bar| bar.cell(0, 1, ui.style(Role::Failed)))
-            .unwrap_or((" ", ui.style(Role::Dim)));
-        pieces.push((symbol.to_owned(), style));
-    }
-    pieces
 }
 
 /// Dead rows come first, because many of them make claims slow.

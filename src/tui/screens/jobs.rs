@@ -1,194 +1,90 @@
-//! Jobs by type and by cause of failure. Each row opens a list of individual jobs.
+//! Jobs by type, each with its graph. Recurring jobs, causes of failure and the latest jobs follow, if they have rows.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::layout::Rect;
 
-use super::job_types::draw_types;
-use crate::diagnosis::views::cause_start::start_of_cause;
-use crate::diagnosis::views::why_job_waits::is_growing;
-use crate::model::{Cause, Quality, Reading};
-use crate::text::{ago, count, counted, fit_apart, width};
-use crate::tui::paint::{self, Piece};
-use crate::tui::state::lists::{CauseColumn, ColumnName, List};
-use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
-use crate::tui::widgets::reading::{
-    SAME_MOMENT_S, cause_jobs, empty_list, format_cap, format_reading, title_note,
-};
-use crate::tui::{Role, Ui, panes};
+use super::sections::{FRAME, Sections};
+use super::{causes, common, job_list, job_types, recurring};
+use crate::tui::Ui;
+use crate::tui::state::lists::List;
+use crate::tui::widgets::grid::row_height;
 
-/// The latest jobs of a type need this many lines.
-const LATEST_ROWS: u16 = 5;
+/// A heading, and the heads of the columns.
+const HEADS: u16 = 2;
+const MOST_LATEST: u16 = 5;
+/// The latest jobs come only after each type has this many lines.
+const BEFORE_LATEST: u16 = 2;
+
+/// The lines of each section, with its heading.
+struct Heights {
+    types: u16,
+    common: u16,
+    recurring: u16,
+    causes: u16,
+    latest: u16,
+}
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(view) = ui.app.jobs_view() {
-        return super::job_list::draw(ui, buf, area, view);
+        return job_list::draw(ui, buf, area, view);
     }
-    // Each panel gets the rows that it needs. If they don't fit, none takes more than its share from the types.
-    let schedules = ui.app.table(List::Recurring).total.min(usize::from(u16::MAX / 2)) as u16;
-    let share = if schedules > 0 { area.height / 3 } else { area.height / 2 };
-    let recurring = if schedules > 0 { (schedules + 3).min(share).max(4) } else { 0 };
-    let has_causes = has_causes(ui);
-    let one_line_each = if has_causes { (ui.app.causes().len() as u16 + 3).min(share).max(4) } else { 0 };
-    let needed = ui.app.types().len() as u16 + 4 + recurring + one_line_each + LATEST_ROWS;
-    let causes = one_line_each + further_lines(ui, area.width).min(area.height.saturating_sub(needed) / 2);
-    let types =
-        (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes + recurring).max(5));
-    let has_room = area.height >= types + recurring + causes + LATEST_ROWS;
-    let latest = ui.app.latest_jobs().filter(|_| has_room);
-    let has_details = has_room && !has_causes && latest.is_none() && !ui.app.has_pane(buf.area.width);
-    let types = if has_causes || has_details || latest.is_some() {
-        types
-    } else {
-        area.height.saturating_sub(recurring)
-    };
-    let below = if latest.is_some() || has_details {
-        [Constraint::Length(causes), Constraint::Min(0)]
-    } else {
-        [Constraint::Min(0), Constraint::Length(0)]
-    };
-    let heights = [Constraint::Length(types), Constraint::Length(recurring), below[0], below[1]];
-    let [types, recurring, causes, rest] = Layout::vertical(heights).areas(area);
-    if let Some(view) = latest {
-        super::job_list::draw_latest(ui, buf, rest, view);
-    } else if has_details {
-        panes::draw(ui, buf, rest);
+    let heights = Heights::of(ui, area);
+    let type_lines = heights.types.saturating_sub(HEADS + job_types::footnotes(ui).len() as u16);
+    let is_tall = row_height(ui.app.types().len(), type_lines) > 1;
+    let graph_cells = job_types::graph_cells(ui, area.width.saturating_sub(FRAME), is_tall);
+    let mut page = Sections::draw(ui, buf, area, graph_cells);
+    job_types::draw(ui, buf, &mut page, heights.types);
+    if let Some(view) = ui.app.common_jobs() {
+        common::draw(ui, buf, page.take_framed(heights.common), view);
     }
-    draw_types(ui, buf, types);
-    if schedules > 0 {
-        super::recurring::draw(ui, buf, recurring);
+    if heights.recurring > 0 {
+        recurring::draw(ui, buf, &mut page, heights.recurring);
     }
-    draw_causes(ui, buf, causes);
+    if heights.causes > 0 {
+        causes::draw(ui, buf, &mut page, heights.causes);
+    }
+    if heights.latest > 0 {
+        job_list::draw_latest(ui, buf, &mut page, heights.latest);
+    }
 }
 
-/// A queue that has never had a failed job gets that panel only when a person asks for it.
-fn has_causes(ui: Ui<'_>) -> bool {
-    let may_have_failed = ui.app.sample().is_some_and(|sample| {
-        let failed = &sample.counts.failed;
-        failed.value() > Some(&0) || failed.trouble().is_some_and(|why| !why.is_unasked())
-    });
-    may_have_failed || ui.app.table(List::Causes).most_rows > 0 || ui.app.list() == List::Causes
-}
-
-/// About how many more lines the causes need when they wrap. They have at least a third of the panel's width.
-fn further_lines(ui: Ui<'_>, columns: u16) -> u16 {
-    let cells = usize::from(columns / 3).max(1);
-    let lines: usize = ui.app.causes().iter().map(|cause| width(&cause.cause) / cells).sum();
-    u16::try_from(lines).unwrap_or(u16::MAX)
-}
-
-fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let is_current = ui.app.list() == List::Causes;
-    let mut title = vec![ui.piece("Why jobs failed", Role::Title)];
-    title.extend(filter_title(ui, List::Causes));
-    let all = ui.app.causes_read().map_or(&[][..], |found| &found.causes);
-    let failed = ui.app.sample().map(|sample| sample.counts.failed.clone()).unwrap_or_default();
-    title.extend(failed_title(ui, &failed));
-    let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
-    if retrying > 0 {
-        let is_cut = ui.app.causes_read().is_some_and(|found| found.is_cut);
-        let jobs = Quality::of_list(is_cut).count(retrying);
-        title.push(ui.piece(format!(" · {jobs} to be retried"), Role::Text));
-    }
-    let cancelled = ui.app.sample().and_then(|s| s.counts.cancelled.as_ref());
-    if let Some(cancelled) = cancelled.filter(|jobs| jobs.value().is_some_and(|n| *n > 0)) {
-        let jobs = format_reading(ui, cancelled, |n| count(*n));
-        title.push(ui.piece(format!(" · not counting {} cancelled", jobs.value), Role::Dim));
-    }
-    let causes = ui.app.groups().map(|groups| &groups.causes);
-    if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.is_cut) {
-        title.push(ui.piece(format!(" · list cut at {}", found.causes.len()), Role::Accent));
-    }
-    if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.more && !c.total.is_current()) {
-        let text = format!(" · newest {} failed jobs only", format_cap(found.seen));
-        title.push(ui.piece(text, Role::Accent));
-    }
-    title.extend(causes.filter(|c| c.value().is_some() && !c.is_current()).and_then(|c| title_note(ui, c)));
-    if !all.is_empty()
-        && failed.value() != Some(&all.iter().map(|cause| cause.jobs).sum())
-        && let Some(causes) = causes
-        && causes.is_current()
-        && let Some(at) = causes.at()
-    {
-        let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
-        if seconds > SAME_MOMENT_S {
-            title.push(ui.piece(format!(" · grouped {}", ago(seconds)), Role::Dim));
+impl Heights {
+    /// Each section gets the lines that it needs, and the graphs get the rest. If they don't fit, none takes more than its share.
+    fn of(ui: Ui<'_>, area: Rect) -> Self {
+        let room = area.height.saturating_sub(1);
+        let rows_of = |list| ui.app.table(list).total.min(1_000) as u16;
+        let common = ui.app.common_jobs().map_or(0, common::height).min(room / 2);
+        let has_recurring =
+            rows_of(List::Recurring) > 0 && (common == 0 || ui.app.list() == List::Recurring);
+        let has_causes = causes::is_shown(ui) && (common == 0 || ui.app.list() == List::Causes);
+        let types = HEADS + rows_of(List::Types).max(1) + job_types::footnotes(ui).len() as u16;
+        let share =
+            ((room - common) / (1 + u16::from(has_recurring) + u16::from(has_causes))).max(HEADS + 1);
+        let mut recurring = if has_recurring { (HEADS + rows_of(List::Recurring)).min(share) } else { 0 };
+        let mut causes = if has_causes { (HEADS + rows_of(List::Causes).max(1)).min(share) } else { 0 };
+        let mut spare = room.saturating_sub(types + common + recurring + causes);
+        let mut take = |wanted: u16| {
+            let taken = wanted.min(spare);
+            spare -= taken;
+            taken
+        };
+        if has_causes {
+            let wanted =
+                HEADS + rows_of(List::Causes) + causes::further_lines(ui, area.width).min(room / 4);
+            causes += take(wanted.saturating_sub(causes));
+        }
+        if has_recurring {
+            recurring += take(HEADS + rows_of(List::Recurring) - recurring);
+        }
+        take(rows_of(List::Types) * (BEFORE_LATEST - 1));
+        let jobs = job_list::latest_jobs(ui).len().min(MOST_LATEST.into()) as u16;
+        let latest = Some(take(1 + jobs)).filter(|lines| *lines > 1 && common == 0).unwrap_or(0);
+        Self {
+            types: room.saturating_sub(common + recurring + causes + latest),
+            common,
+            recurring,
+            causes,
+            latest,
         }
     }
-    let border = if is_current { Role::Focus } else { Role::Border };
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
-    let lack = ui.app.sample().and_then(|s| s.ways.lack_of_failures.as_deref());
-    let none = lack.unwrap_or("no job has failed for good");
-    let empty = match ui.app.sample().and_then(|s| s.counts.failed.current()) {
-        Some(0) => (none.to_owned(), Role::Dim),
-        Some(_) if causes.is_some_and(Reading::is_current) => {
-            ("loading: errors are read every few seconds".to_owned(), Role::Unknown)
-        }
-        _ => empty_list(causes, none),
-    };
-    let columns = grid::columns_fitting(CauseColumn::Since, all.iter().map(|cause| since_text(ui, cause)));
-    let grid = Grid { list: List::Causes, columns: &columns, rows: ui.app.causes(), empty };
-    let look = Look {
-        graphs: None,
-        mark: Some(&|cause| ui.app.cause_mark(cause)),
-        wrapped: Some(Wrapped {
-            column: CauseColumn::Cause.index(),
-            text: |cause| &cause.cause,
-            indent: 0,
-        }),
-    };
-    grid.draw(ui, buf, inner, look, |cause, w| cause_row(ui, cause, all, w));
-}
-
-/// ` · 49 failed for good · 500 given up`.
-fn failed_title(ui: Ui<'_>, failed: &Reading<u64>) -> Vec<Piece> {
-    let mut pieces = Vec::new();
-    let Some(&total) = failed.value().filter(|jobs| **jobs > 0 || !failed.is_bound()) else {
-        return pieces;
-    };
-    let counted = ui.app.sample().and_then(|sample| sample.counts.given_up.as_ref());
-    let given_up = counted.and_then(Reading::value).copied().unwrap_or(0);
-    let is_known = counted.and_then(Reading::exact_value).is_some();
-    if given_up > 0 && !is_known {
-        // Not all jobs were read, so the two can't be told apart.
-        let jobs = format_reading(ui, failed, |jobs| failed.quality().digits(*jobs));
-        return vec![ui.piece(format!(" · {} failed or given up", jobs.value), jobs.role)];
-    }
-    let own = total.saturating_sub(given_up);
-    if own > 0 || given_up == 0 {
-        let jobs = format_reading(ui, failed, |_| failed.quality().digits(own));
-        pieces.push(ui.piece(format!(" · {} failed for good", jobs.value), jobs.role));
-    }
-    if given_up > 0 {
-        pieces.push(ui.piece(format!(" · {} given up", count(given_up)), Role::Dim));
-    }
-    pieces
-}
-
-fn since_text(ui: Ui<'_>, cause: &Cause) -> String {
-    let Some(since) = start_of_cause(cause, &ui.app.problem_rows(ui.now)) else { return "—".to_owned() };
-    format!("{}{}", if since.or_earlier { "≤" } else { "" }, ui.clock(since.at))
-}
-
-fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn>) -> Vec<Vec<Piece>> {
-    let now = ui.app.server_now(ui.now);
-    let types = if cause.types == 1 {
-        ui.app.short_type(&cause.job_type, None).into_owned()
-    } else {
-        counted(cause.types, "type")
-    };
-    let last = match cause.newest() {
-        None => ui.piece("—", Role::Unknown),
-        Some(_) if is_growing(cause, now) && !cause.given_up => ui.piece("still growing", Role::Warn),
-        Some(at) => ui.piece(ago((now - at).as_seconds_f64()), Role::Dim),
-    };
-    let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
-    w.row(|column, cells| match column {
-        CauseColumn::Jobs => grid::right_cell(ui, &cause_jobs(ui, cause), cells, Role::Warn),
-        CauseColumn::Cause => {
-            vec![ui.piece(fit_apart(text, all.iter().map(|other| other.cause.as_str()), cells), Role::Text)]
-        }
-        CauseColumn::Type => grid::text_cell(ui, &types, cells, Role::Text),
-        CauseColumn::Since => vec![ui.piece(since_text(ui, cause), Role::Dim)],
-        CauseColumn::Last => vec![last.clone()],
-    })
 }

@@ -1,5 +1,6 @@
 //! One file per screen.
 
+mod causes;
 mod common;
 pub(super) mod crowding;
 pub(super) mod events;
@@ -9,5 +10,6 @@ pub(super) mod jobs;
 pub(super) mod overview;
 pub(super) mod queues;
 mod recurring;
+mod sections;
 pub(super) mod wakeups;
 pub(super) mod workers_page;

@@ -1,17 +1,17 @@
 //! The list of recurring jobs.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
 
+use super::sections::Sections;
 use crate::diagnosis::views::remembered::{cut_of_schedules, time_ago};
 use crate::diagnosis::{Level, Schedule, Timing};
-use crate::tui::paint::{self, Piece};
+use crate::tui::paint::Piece;
 use crate::tui::state::lists::{List, ScheduleColumn};
 use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::{Role, Ui};
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, page: &mut Sections, lines: u16) {
     let mut title = vec![ui.piece("Recurring jobs", Role::Title)];
     title.extend(filter_title(ui, List::Recurring));
     if let Some(cut) = ui.app.sample().and_then(cut_of_schedules) {
@@ -20,8 +20,8 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(why) = ui.app.sample().and_then(|sample| sample.activity.recurring.trouble()) {
         title.push(ui.piece(format!(" · can't see the schedules: {why}"), Role::Unknown));
     }
-    let border = if ui.app.list() == List::Recurring { Role::Focus } else { Role::Border };
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
+    page.heading(ui, buf, &title, ui.app.list() == List::Recurring);
+    let inner = page.take_wide(lines - 1);
     let grid = Grid {
         list: List::Recurring,
         columns: Schedule::COLUMNS,

@@ -46,7 +46,12 @@ impl App {
 
     /// Rows for the charts below the list. They depend only on the terminal, so that the list never jumps.
     pub(crate) fn rows_below_list(&self, (columns, rows): (u16, u16)) -> u16 {
-        if self.has_pane(columns) && rows >= CHARTS_FROM { (rows / 3).min(24) } else { 0 }
+        let has_own_graphs = self.screen == Screen::Jobs && self.jobs.is_none();
+        if self.has_pane(columns) && rows >= CHARTS_FROM && !has_own_graphs {
+            (rows / 3).min(24)
+        } else {
+            0
+        }
     }
 
     /// Everything about this row of the list of jobs, once it has been read.

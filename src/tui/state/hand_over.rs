@@ -26,9 +26,10 @@ fn report(app: &App, now: Now) -> Report<'_> {
     let others =
         world.queues.iter().filter(|queue| app.queue().is_none_or(|shown| shown.name != queue.name));
     let is_trouble = |line: &&Line| {
-        let is_departure = matches!(line.kind, Kind::Workers(change, _) if !matches!(change, RosterChange::Started | RosterChange::SessionBegan));
+        let is_arrival = |change| matches!(change, RosterChange::Started | RosterChange::SessionBegan);
+        let is_departure = matches!(line.kind, Kind::Workers(change, _) if !is_arrival(change));
         !line.is_action() && !matches!(line.tone, Tone::Info | Tone::Back)
-            || line.kind == Kind::Outage
+            || matches!(line.kind, Kind::Outage(_) | Kind::ServerChange)
             || is_departure
     };
     // The report's times are the server's, as in the verdict.

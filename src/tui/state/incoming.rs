@@ -72,14 +72,14 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let restarts = queue.reconnects.restarts;
 
     queue.seen_states.note(sample);
-    queue.seen_waits.note(sample);
+    let claimed_after_s = queue.seen_waits.note(sample);
     queue.note_lease_lengths(sample);
     let changes = app.world.add_sample(sample.clone(), now.mono);
     let queue = app.world.queue_or_insert(&sample.queue);
     if let Some(assessment) = queue.assessment(&app.setup, now.mono) {
         queue.mark_history.note(FigureMarks::of(&assessment), now.mono);
         let roster = queue.roster().clone();
-        let look = Look { sample, roster: &roster, assessment: &assessment };
+        let look = Look { sample, roster: &roster, assessment: &assessment, claimed_after_s };
         queue.row_history.note(look, now.mono);
     }
     let alarm = log_alerts(app, &sample.queue, &changes, now);

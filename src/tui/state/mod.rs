@@ -227,6 +227,7 @@ impl App {
     pub fn new(setup: Setup) -> Self {
         let mut app = Self { world: World::new(&setup), setup, size: (80, 24), ..Self::default() };
         app.board.is_open = app.is_fleet();
+        app.dialog = app.setup.first_lesson.map(Dialog::Question);
         app
     }
 

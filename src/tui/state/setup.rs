@@ -35,6 +35,9 @@ pub struct Setup {
     pub bar: Option<String>,
     /// Faults that can be injected; empty outside the demo.
     pub faults: Vec<Fault>,
+    /// The lesson whose question opens the demo.
+    #[serde(skip)]
+    pub first_lesson: Option<crate::model::Lesson>,
     /// Opens the demo's database.
     #[serde(skip)]
     pub psql_command: Option<String>,
@@ -84,6 +87,7 @@ impl Setup {
             label: None,
             bar: None,
             faults: Vec::new(),
+            first_lesson: None,
             psql_command: None,
             worker: WorkerSetup::Unavailable { how: "no handler is configured".to_owned() },
             runs: None,

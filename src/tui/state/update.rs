@@ -568,7 +568,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         },
         Action::NextLesson => {
             let shown = app.world.guide.as_ref().and_then(|(guide, _)| guide.lesson);
-            return Some(Intent::Lesson(Some(shown.map_or(Lesson::ALL[0], Lesson::next))));
+            app.dialog = Some(Dialog::Question(shown.map_or(Lesson::ALL[0], Lesson::next)));
         }
         Action::PauseProducers => return Some(Intent::Fault(Fault::PauseProducers)),
         Action::Alerts => {

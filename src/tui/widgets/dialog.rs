@@ -7,7 +7,7 @@ use super::place::place;
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
 use super::{alerts, command, details, drain, help, operation, session, table_reading, worker};
 use crate::diagnosis::FINDINGS;
-use crate::model::{Fault, Intent};
+use crate::model::{Fault, Intent, Lesson};
 use crate::text::{fit, width};
 use crate::tui::state::dialog::{Choice, Dialog, MENU_KEYS};
 use crate::tui::{Role, Ui, panes};
@@ -79,6 +79,15 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
                 Role::Focus,
             )
         }
+        Dialog::Question(lesson) => {
+            let mut rows = Rows::new();
+            push_wrapped(ui, &mut rows, lesson.riddle(), Role::Accent, cells);
+            rows.extend([
+                Vec::new(),
+                key_hints(ui, &[("Enter", "guess first, then run it"), ("Esc", "back")]),
+            ]);
+            (format!("Lesson {} of {}", lesson.number(), Lesson::ALL.len()), rows, Role::Focus)
+        }
         Dialog::Menu { title, list, at } => {
             ((*title).to_owned(), menu_rows(ui, list, *at, cells, room), Role::Warn)
         }
@@ -126,7 +135,13 @@ fn menu_rows(ui: Ui<'_>, list: &[Choice], at: usize, cells: usize, room: usize) 
     rows.push(vec![ui.piece(fit(&expected, widest), Role::Dim)]);
     rows.push(Vec::new());
     let last = MENU_KEYS.chars().nth(list.len().saturating_sub(1)).unwrap_or('1');
-    let range = if last > '9' { "digit or letter".to_owned() } else { format!("1-{last}") };
+    let range = if last > '9' {
+        "digit or letter".to_owned()
+    } else if last == '0' {
+        "digit".to_owned()
+    } else {
+        format!("1-{last}")
+    };
     rows.push(key_hints(ui, &[(&range, "run it"), ("Enter", "run the selected one"), ("Esc", "back")]));
     rows
 }

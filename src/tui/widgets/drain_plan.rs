@@ -68,7 +68,7 @@ fn keys(ui: Ui<'_>, view: &DrainView, is_cut: bool) -> Vec<Piece> {
 fn warnings_of(plan: &DrainPlan) -> Vec<String> {
     let (mut grave, mut all) = (Vec::new(), Vec::new());
     for review in &plan.reviews {
-        for (at, warning) in review.warnings.iter().chain(&review.unchecked).enumerate() {
+        for (at, warning) in review.warnings.iter().enumerate() {
             let list = if at < review.grave_warnings { &mut grave } else { &mut all };
             if !list.contains(warning) {
                 list.push(warning.clone());
@@ -235,7 +235,7 @@ impl Page<'_> {
                 self.line("Passes", None, &review.gives, Role::Text);
             }
             self.line("Ignores", None, &review.ignores, Role::Text);
-            for note in &review.notes {
+            for note in review.notes.iter().chain(&review.unchecked) {
                 self.text(note, Role::Text);
             }
         }

@@ -10,6 +10,7 @@ use ratatui::symbols::scrollbar::Set;
 use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, StatefulWidget};
 
 use super::column_widths::{CURSOR, Layout, lay_out};
+use super::figures;
 use crate::diagnosis::Level;
 use crate::text::{count, fit_middle, pad_left, width, wrap};
 use crate::tui::paint::{self, Badge, Piece, shorten};
@@ -84,7 +85,19 @@ pub(in crate::tui) struct Look<'a, R> {
 pub(in crate::tui) struct Graphs<'a, R> {
     /// It may have no width.
     pub area: Rect,
-    pub draw: &'a dyn Fn(&mut Buffer, Rect, &R),
+    /// Returns the top of the graph's scale, if it has one.
+    pub draw: &'a dyn Fn(&mut Buffer, Rect, &R) -> Option<String>,
+    /// Whether the rows share the list's spare lines.
+    pub may_grow: bool,
+}
+
+/// From this many lines, a row begins with a rule that has its graph's scale.
+const RULE_FROM: u16 = 4;
+const FURTHER_FIGURE: usize = 6;
+
+/// The lines of each row, if so many rows share so many lines.
+pub(in crate::tui) fn row_height(rows: usize, lines: u16) -> u16 {
+    (usize::from(lines) / rows.max(1)).max(1) as u16
 }
 
 /// Says how sick a row is.
@@ -151,10 +164,19 @@ impl<R: Row> Grid<'_, R> {
         let spare = rows.saturating_sub(len);
         let wrapped =
             wrapped.filter(|_| spare > 0).map(|it| (it.lines(&self.rows, widths[it.column], spare), it));
+        let tall =
+            if graphs.as_ref().is_some_and(|it| it.may_grow) { row_height(len, area.height) } else { 1 };
+        let rule = u16::from(tall >= RULE_FROM);
         let mut y = area.y;
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
             let lines = wrapped.as_ref().map_or(&[][..], |(lines, _)| &lines[i]);
-            let height = lines.len().max(1) as u16;
+            // The line of the heads is the first row's rule.
+            let own_rule = if i > 0 { rule } else { 0 };
+            if own_rule > 0 {
+                paint::draw_rule(buf, Rect::new(area.x - 2, y, area.width + 4, 1), ui.style(Role::Border));
+            }
+            y += own_rule;
+            let height = (lines.len() as u16).max(tall - own_rule);
             let at_cursor = i == selection.row();
             let selected = at_cursor && selection.key().is_some();
             let mark = match (selected, at_cursor && selection.is_gone()) {
@@ -168,6 +190,10 @@ impl<R: Row> Grid<'_, R> {
                 paint::draw_text(buf, body.x, y, 1, Badge::of_mark(level).symbol, style);
             }
             let mut x = body.x + CURSOR;
+            if tall > 1 {
+                let below = Rect::new(x + 2, y + 1, inner.right().saturating_sub(x + 2), height - 1);
+                self.draw_further(ui, buf, below, &widths, |widths| cells(row, Widths::new(widths)));
+            }
             let cells = cells(row, Widths::new(&widths));
             // a single cell spans all columns
             let whole = [usize::from(inner.width)];
@@ -194,17 +220,56 @@ impl<R: Row> Grid<'_, R> {
             }
             let own = Rect::new(inner.x, y, inner.width, height);
             if selected {
-                paint::select(ui, buf, own);
+                paint::select(ui, buf, Rect { height: lines.len().max(1) as u16, ..own });
             }
-            if let Some(graphs) = &graphs {
-                (graphs.draw)(buf, Rect { y, height, ..graphs.area }, row);
+            if let Some(graphs) = &graphs
+                && let Some(top) = (graphs.draw)(buf, Rect { y, height, ..graphs.area }, row)
+                && rule > 0
+            {
+                figures::draw_scale(ui, buf, Rect { y: y - 1, height: 1, ..graphs.area }, &top);
             }
-            if wrapped.is_some() {
+            if wrapped.is_some() || tall > 1 {
                 let whole = Rect { width: area.width, ..own };
                 ui.zones.borrow_mut().add(whole, Msg::Row { list: self.list, row: i, top });
             }
             y += height;
         }
+    }
+
+    /// The columns that have no room in a row's first line, each behind its head.
+    fn draw_further(
+        &self,
+        ui: Ui<'_>,
+        buf: &mut Buffer,
+        area: Rect,
+        drawn: &[usize],
+        cells: impl Fn(&[usize]) -> Vec<Vec<Piece>>,
+    ) {
+        let table = ui.app.table(self.list);
+        let mut widths = Vec::new();
+        for (column, drawn) in self.columns.iter().zip(drawn) {
+            widths.push(if *drawn == 0 && table.shows_column(column) { column.most } else { 0 });
+        }
+        let mut lines: Vec<Vec<Piece>> = vec![Vec::new()];
+        for (column, cell) in self.columns.iter().zip(cells(&widths)) {
+            let Some((text, style)) = cell.first().filter(|(text, _)| !["", "—"].contains(&text.trim()))
+            else {
+                continue;
+            };
+            // Each keeps its column's width, so that the next one stays where it is.
+            let text = format!("{:cells$}  ", text.trim(), cells = column.cells.min(FURTHER_FIGURE));
+            let pair = [ui.piece(format!("{} ", column.head), Role::Dim), (text, *style)];
+            match lines.last_mut() {
+                Some(line)
+                    if paint::pieces_width(line) + paint::pieces_width(&pair)
+                        <= usize::from(area.width) + 2 =>
+                {
+                    line.extend(pair)
+                }
+                _ => lines.push(pair.into()),
+            }
+        }
+        paint::draw_lines(buf, area, &lines);
     }
 
     fn draw_heads(&self, ui: Ui<'_>, buf: &mut Buffer, inner: Rect, widths: &[usize], gap: u16) {

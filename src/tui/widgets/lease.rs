@@ -62,7 +62,7 @@ pub(in crate::tui) fn held_text(
 
 /// `for 12m03s, usually up to 12.0s`.
 pub(in crate::tui) fn held_and_usual(lease: &Lease, facts: Facts<'_>, now: DateTime<Utc>) -> String {
-    let held = match lease.known_run_s(now) {
+    let held = match lease.shown_start().map(|start| (now - start).as_seconds_f64()) {
         Some(seconds) if lease.is_start_known() => format!("for {}", age(seconds)),
         Some(seconds) if seconds >= 1.0 => format!("for at least {}", age(seconds)),
         _ => "for an unknown time".to_owned(),

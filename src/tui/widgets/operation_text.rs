@@ -43,7 +43,11 @@ pub(super) fn risks(preview: &Preview) -> Vec<String> {
     let twice = match release.leases.as_slice() {
         [lease] => format!(
             "If {} still runs the job, it runs twice.",
-            lease.holder.as_deref().unwrap_or("its worker")
+            lease
+                .holder
+                .as_deref()
+                .filter(|name| crate::model::Holder::is_name(name))
+                .unwrap_or("its worker")
         ),
         _ => "If a worker still runs one of these jobs, that job runs twice.".to_owned(),
     };
@@ -100,15 +104,15 @@ fn about_leases(ui: Ui<'_>, preview: &Preview) -> Option<Vec<String>> {
     };
     let leases: Vec<&Lease> =
         facts.sample.leases.current()?.iter().filter(|lease| ids.contains(&lease.id)).collect();
-    let oldest = leases.iter().min_by_key(|lease| lease.known_start())?;
-    let newest = leases.iter().max_by_key(|lease| lease.known_start())?;
+    let oldest = leases.iter().min_by_key(|lease| lease.shown_start())?;
+    let newest = leases.iter().max_by_key(|lease| lease.shown_start())?;
     let mut held = held_and_usual(oldest, facts, now);
     // A worker with one stuck job may have just begun another.
     if leases.len() == ids.len()
         && newest.known_run_s(now) < oldest.known_run_s(now).map(|seconds| seconds / 2.0)
     {
         held +=
-            &format!("; the newest for {}", held_text(newest.known_start(), newest.is_start_known(), now));
+            &format!("; the newest for {}", held_text(newest.shown_start(), newest.is_start_known(), now));
     }
     let mut sentences = release_grounds::describe(facts, &leases, ids.len());
     sentences.push(format!("Held {held}."));

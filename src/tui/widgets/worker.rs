@@ -60,10 +60,14 @@ pub(in crate::tui) fn further_facts(ui: Ui<'_>, line: &WorkerLine, cells: usize)
     if let Some(client) = &line.client {
         let pids = Vec::from_iter(client.seen.pids.iter().map(|pid| format!("pid {pid}")));
         let last = client.seen.last_statement.map(|at| ago((now - at).as_seconds_f64()));
+        let listed = ui.app.sample().and_then(|sample| sample.sessions.value()).into_iter().flatten();
+        let statement =
+            listed.filter(|it| client.seen.pids.contains(&it.pid)).find_map(|it| it.query.clone());
         let known = [
             ("client", client.name().to_owned()),
             ("sessions", pids.join(", ")),
             ("last active", last.unwrap_or_default()),
+            ("statement", statement.unwrap_or_default()),
         ];
         rows.extend(fields(ui, known, cells));
     }

@@ -92,7 +92,17 @@ fn ask_with_first_key(screen: &mut Screen, problem: &str, offer: &str) {
     }
     screen.press("\r");
     screen.wait(offer, |text| {
-        let keys = ["K end", "w drain", "n send", "z pause", "r release", "a retry", "u run", "x give"];
+        let keys = [
+            "K end",
+            "w drain",
+            "n send",
+            "z pause",
+            "r release",
+            "a retry",
+            "u run",
+            "x give",
+            "d postpone",
+        ];
         let mut cells = text.lines().flat_map(|line| line.split('│').skip(1)).map(str::trim);
         cells
             .find(|cell| keys.iter().any(|key| cell.starts_with(key)))
@@ -259,8 +269,8 @@ async fn failing_is_helped_by_pause() {
     scene.is_helped("jobs fail", "z pause", "", is_paused).await;
 }
 
-/// Gives up a flood that began after `due`, and that would take its worker over an hour. `finding` may be a consequence in the row.
-async fn gives_up_the_flood(due: &str, row: &str, finding: &str) {
+/// A flood that began after `due`, and that would take its worker over an hour. `finding` may be a consequence in the row.
+async fn puts_the_flood_aside(due: &str, row: &str, finding: &str) {
     let scene = Scene::own(&[ready("mail", 3000, due)]).await;
     let work =
         ["work", "-d", scene.db.conninfo(), "--queue", "jobs", "--concurrency", "1", "--", "sleep", "1.5"];
@@ -268,21 +278,24 @@ async fn gives_up_the_flood(due: &str, row: &str, finding: &str) {
     scene.until(FIRST_IS_DONE).await;
     let mut screen = scene.dashboard();
     screen.wait_for(finding);
-    ask_with_first_key(&mut screen, row, "x give up");
+    ask_with_first_key(&mut screen, row, "d postpone");
     let text = screen.wait_for(" ready jobs of type mail");
     let jobs = text.split(" ready jobs of type mail").next().unwrap().rsplit(' ').next().unwrap();
     screen.press(&format!("{jobs}\r"));
-    scene.until(NONE_WAITS).await;
+    scene.until(FEW_ARE_DUE).await;
+}
+
+const FEW_ARE_DUE: &str = "count(*) filter (where run_at <= now() and status = 'ready') < 100
+                           and count(*) filter (where status = 'failed') = 0 from pgwake.jobs";
+
+#[tokio::test]
+async fn oldest_ready_is_helped_by_postpone() {
+    puts_the_flood_aside("-4 min", "job is late", "job is late").await;
 }
 
 #[tokio::test]
-async fn oldest_ready_is_helped_by_give_up() {
-    gives_up_the_flood("-4 min", "job is late", "job is late").await;
-}
-
-#[tokio::test]
-async fn very_late_is_helped_by_give_up() {
-    gives_up_the_flood("-3 h", " late", "▶✖").await;
+async fn very_late_is_helped_by_postpone() {
+    puts_the_flood_aside("-3 h", " late", "▶✖").await;
 }
 
 async fn with_oban_jobs(state: &str, attempt: u32) -> Scene {

@@ -1,4 +1,4 @@
-//! The lessons about wake-ups: a real server must behave as each lesson says.
+//! The lessons: a real server must behave as each lesson says.
 
 use super::light::{self, Running};
 use crate::support::figures::report_time;
@@ -123,4 +123,28 @@ async fn listen_stays_with_the_session_that_goes_back_to_the_pool() {
     );
     assert!(guide.is_proven(), "{guide:#?}");
     assert_nothing_is_left(&demo).await;
+}
+
+#[tokio::test]
+async fn a_late_worker_sends_again_and_its_write_does_not_count() {
+    let (guide, steps) = without_load().await.teach(Lesson::LateWorker).await.unwrap();
+    let [a, b] = Lesson::RELAYS.map(|name| actions_of(name, &steps));
+    assert_eq!(
+        a[2..],
+        ["sends it: delivery 2 of this key", "writes \"sent\" with its token, and changes 0 rows"]
+    );
+    assert_eq!(
+        b[1..],
+        ["sends it: delivery 1 of this key", "writes \"sent\" with its token, and changes 1 row"]
+    );
+    assert!(guide.is_proven(), "{guide:#?}");
+}
+
+#[tokio::test]
+async fn a_message_whose_worker_dies_after_the_send_is_sent_again_and_applied_once() {
+    let (guide, steps) = without_load().await.teach(Lesson::CrashAfterSend).await.unwrap();
+    let [a, b] = Lesson::RELAYS.map(|name| actions_of(name, &steps));
+    assert_eq!(a[1..], ["sends it: delivery 1 of this key", "dies before it records that"]);
+    assert_eq!(b[1], "sends it: delivery 2 of this key");
+    assert!(guide.is_proven(), "{guide:#?}");
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use chrono::Utc;
+use chrono::{DateTime, Utc};
 use pgwake::model::{JobAction, JobMatch, Operation, Which};
 
-use super::exam::Exam;
+use super::exam::{Exam, items};
 use super::operator::OpenOperator;
 use crate::program::{Ran, undo};
 use crate::suite::story::{DECLINED, Job, State};
@@ -162,6 +162,54 @@ async fn give_up_and_undo(exam: &Exam<'_>) {
     has_changed(exam, "the undo", &exam.rows, &[], &[]).await;
 }
 
+const POSTPONES: [&str; 9] = [
+    "jobs",
+    "outbox",
+    "graphile-worker",
+    "pg-boss",
+    "pg-boss-9",
+    "oban",
+    "river",
+    "procrastinate",
+    "delayed-job",
+];
+
+/// Six waiting jobs are due later than in ten hours.
+async fn postpone_and_undo(exam: &Exam<'_>) {
+    let table = exam.table;
+    let is_allowed =
+        table.built_in.map_or(table.changes.contains(&Change::RunNow), |name| POSTPONES.contains(&name));
+    let ran = table.run(&["job", "postpone", "--all", "--by", "10h", "--yes"]);
+    let what = format!("a postponement: {ran:?}");
+    if !is_allowed {
+        exam.expect(ran.code == 1 && ran.err.contains("postpone"), || format!("no refusal of {what}"));
+        return has_changed(exam, &what, &exam.rows, &[], &[]).await;
+    }
+    let is_due_sooner = |job: &Job| job.state.waits() && job.due < table.story.minutes_ago(-600);
+    let jobs = table.jobs(|job| is_due_sooner(job) && table.records(job, Fact::Due));
+    let orders: Vec<i64> = jobs.iter().map(|job| job.order_no).collect();
+    has_changed(exam, &what, &exam.rows, &orders, &["scheduled"]).await;
+    let said = exam.json(&["job", "--list", "--state", "scheduled"]);
+    for job in jobs {
+        let entry =
+            items(&said).iter().find(|entry| entry["id"] == exam.id(job)).cloned().unwrap_or_default();
+        let due = serde_json::from_value::<DateTime<Utc>>(entry["due"].clone()).ok();
+        let minutes = due.map(|due| (due - Utc::now()).num_minutes());
+        exam.expect(matches!(minutes, Some(590..=600)), || {
+            format!("due in {minutes:?} minutes after {what}")
+        });
+        exam.value(
+            "attempts of a postponed job",
+            &entry["attempts"],
+            job.counter,
+            table.records(job, Fact::Attempts),
+        );
+    }
+    let undone = undo(&ran.err);
+    exam.expect(undone.code == 0, || format!("the undo of a postponement fails: {undone:?}"));
+    has_changed(exam, "the undo of a postponement", &exam.rows, &[], &[]).await;
+}
+
 /// The worker that's gone comes first, so that its release could take the other's leases by mistake.
 async fn release_by_holder(exam: &Exam<'_>, operator: Option<&OpenOperator>) {
     for worker in ["w-gone", "w-west"] {
@@ -175,6 +223,7 @@ async fn release_by_holder(exam: &Exam<'_>, operator: Option<&OpenOperator>) {
 pub async fn each_action(exam: &Exam<'_>, operator: Option<&OpenOperator>) {
     let story = &exam.table.story;
     give_up_and_undo(exam).await;
+    postpone_and_undo(exam).await;
     let is_later_mail = |job: &Job| job.state == State::Scheduled && job.kind == "mail";
     let mail = if story.type_name("mail").contains("mail") { story.type_name("mail") } else { "mail" };
     act(exam, operator, Change::RunNow, Jobs::Type(mail), Fact::Type, is_later_mail).await;

@@ -105,3 +105,30 @@ pub fn filters(exam: &Exam) {
         job.ended.is_some_and(|at| at < range.end)
     });
 }
+
+/// The last 8 of the ready jobs are of one tenant, and no two other jobs share a value of their payloads.
+pub fn common(exam: &Exam) {
+    let ready = exam.in_state(State::Ready);
+    let said = exam.json(&["job", "--state", "ready", "--common"]);
+    let counted: u64 = items(&said).iter().filter_map(|queue| queue["jobs"].as_u64()).sum();
+    exam.value("common: the number of jobs", &counted.into(), ready.len(), true);
+    let shared = Vec::from_iter(items(&said).iter().flat_map(|queue| items(&queue["common"])));
+    let is_named =
+        |entry: &Value, field: &str| entry["name"].as_str().is_some_and(|name| name.ends_with(field));
+    let is_rare = shared
+        .iter()
+        .any(|entry| is_named(entry, "order") || is_named(entry, ".to") || entry["name"] == "to");
+    exam.expect(!is_rare, || format!("common has a value of one job: {said}"));
+    let tenant = shared.iter().find(|entry| is_named(entry, "tenant") && entry["value"] == "north");
+    let found = exam.table.run_named(&["job", "--list", "--ids", "--search", "tenant=north"]);
+    let is_stored = found.out.lines().count() == 8;
+    exam.expect(tenant.is_some() == is_stored, || {
+        format!("a search finds {found:?}, and common is {said}")
+    });
+    let Some(tenant) = tenant else { return };
+    let share = tenant["share"].as_f64().unwrap_or_default();
+    exam.expect((share - 8.0 / ready.len() as f64).abs() < 0.01, || format!("common: the share in {said}"));
+    filter(exam, &["--search", tenant["find"].as_str().unwrap_or_default()], Fact::Payload, |job| {
+        job.n > 92
+    });
+}

@@ -22,7 +22,7 @@ use operator::OpenOperator;
 /// These change nothing, and wait for samples, so they run side by side.
 const READING: [&[fn(&Exam)]; 4] = [
     &[figures::status, figures::check, figures::metrics],
-    &[jobs::by_id, jobs::by_type, jobs::missing],
+    &[jobs::by_id, jobs::by_type, jobs::missing, lists::common],
     &[jobs::types, screens::each_screen, jobs::latest_of_a_type],
     &[lists::all_jobs, lists::filters, lists::cut, jobs::leases, jobs::failures],
 ];

@@ -261,39 +261,33 @@ pub(in crate::diagnosis) fn do_wake_ups_work(facts: Facts<'_>) -> bool {
     polling(facts).is_none() && lacking(facts).is_none()
 }
 
-/// The three links, for the Wake-ups screen. `None` if pgwake doesn't listen, or if all is well and workers report their own times.
-pub(crate) fn describe_chain(facts: Facts<'_>) -> Option<ChainText> {
-    let heard = facts.heard?;
+/// What the Wake-ups screen says about the links between a commit and its claim.
+pub(crate) struct Links {
+    pub missing: Option<Break>,
+    /// If not, the workers may poll on purpose.
+    pub is_fault: bool,
+    /// Such as `within 14ms`. Empty until idle workers have got new jobs.
+    pub claimed: String,
+    /// About how long a job waits for a poll, if that was seen.
+    pub poll_s: Option<f64>,
+}
+
+pub(crate) fn describe_links(facts: Facts<'_>) -> Links {
     let polling = polling(facts);
     let (missing, is_fault) = match facts.wake_ups() {
         WakeUps::Missed { missing, .. } => (Some(missing), true),
         WakeUps::Unheard { .. } => (Some(Break::Unanswered), true),
         _ => (polling.map(|polling| polling.missing).or(lacking(facts)), false),
     };
-    if missing.is_none() && !facts.sample.reports_no_workers() {
-        return None;
-    }
-    let late = polling.map_or_else(|| "jobs wait".to_owned(), waits_for_poll);
-    let text = match (missing, heard.chain.claim_within_s) {
-        (Some(Break::Unsent), _) => format!("commit → no wake-up is sent → {late}"),
-        (Some(Break::Unanswered), _) => format!("commit → wake-up → nobody answers, so {late}"),
-        (None, _) if facts.waits().longest_s > facts.shortest_patience(None) => {
-            format!("commit → wake-up → jobs wait, the oldest for {}", age(facts.waits().longest_s))
-        }
-        (None, Some(seconds)) => {
-            format!("commit → wake-up → claim within {}", millis(Some(seconds * 1e3)))
-        }
-        (None, None) if heard.is_silent => {
-            "commit → no wake-up is sent → workers find the jobs by themselves".to_owned()
-        }
-        (None, None) => "commit → wake-up → claim: not measured until idle workers get new jobs".to_owned(),
+    let longest_s = facts.waits().longest_s;
+    let claimed = match (polling, chain_of(facts).claim_within_s) {
+        (Some(polling), _) => format!("by a poll, in ~{}", age(polling.wait_s.round())),
+        _ if missing.is_some() && longest_s <= facts.shortest_patience(None) => "by a poll".to_owned(),
+        _ if longest_s > facts.shortest_patience(None) => format!("not for {}", age(longest_s)),
+        (None, Some(seconds)) => format!("within {}", millis(Some(seconds * 1e3))),
+        (None, None) => String::new(),
     };
-    Some(ChainText { text, is_fault })
-}
-
-pub(crate) struct ChainText {
-    pub text: String,
-    pub is_fault: bool,
+    Links { missing, is_fault, claimed, poll_s: polling.map(|polling| polling.wait_s) }
 }
 
 fn waits_for_poll(polling: Polling) -> String {

@@ -132,7 +132,7 @@ pub(in crate::diagnosis) fn about_workers(facts: Facts<'_>) -> String {
             match facts.sample.activity.leader.current() {
                 Some(Some(leader)) => return format!("{library}'s leader is {leader}"),
                 Some(None) => format!("{library} has no leader"),
-                None => format!("{library} doesn't record its workers here"),
+                None => format!("{library} has no heartbeats of workers here"),
             }
         }
         (Some(_), _) => "the library's workers can't be read".to_owned(),

@@ -35,6 +35,7 @@ mod topic;
 mod waiting;
 
 use futures_util::future::join_all;
+pub(super) use names::priority;
 use tokio::try_join;
 
 use crate::model::ErrorDetails;

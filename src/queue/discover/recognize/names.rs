@@ -272,7 +272,7 @@ pub(super) fn attempts_left(shape: &Shape) -> Option<&Column> {
     shape.columns.iter().find(|c| c.kind == Kind::Integer && fits(&c.name, COUNT) && fits(&c.name, LEFT))
 }
 
-pub(super) fn priority(shape: &Shape) -> Option<&Column> {
+pub(in crate::queue::discover) fn priority(shape: &Shape) -> Option<&Column> {
     shape.columns.iter().find(|column| fits(&column.name, "priority$ ^prio$"))
 }
 

@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
+use tokio::join;
+use tokio::sync::oneshot;
 use tokio_postgres::Row;
 
 use super::question::{Detail, Question, Rows};
 use super::read::lease;
 use super::subcounts::{EXPIRED, Subcounts};
 use crate::model::{Holder, JobState, Lease, TimeSpan};
-use crate::postgres::{Error, Session, column, count_column, text_column};
+use crate::postgres::{Error, SendSignal, Session, column, count_column, text_column};
 use crate::queue::observe::sql::{GroupsOf, GroupsSql};
 use crate::queue::plans::AS_MONITOR;
 use crate::queue::sql::LibraryBuilder;
@@ -139,11 +141,35 @@ impl Groups {
 impl Queue {
     /// Reads one row more than each limit, to see whether it's reached.
     pub(crate) async fn groups(&self, session: &Session, question: &Question) -> Result<Groups, Error> {
+        self.groups_in_turn(session, question, None).await
+    }
+
+    /// The counts, and then [`Queue::arrived`], in one round trip. If the counter came first, a job that's added between the two
+    /// would be taken for a finished one in the next pass.
+    pub(crate) async fn groups_and_arrived(
+        &self,
+        session: &Session,
+        question: &Question,
+    ) -> (Result<Groups, Error>, Result<Option<i64>, Error>) {
+        let (turn, is_sent) = oneshot::channel();
+        let arrived = async {
+            _ = is_sent.await;
+            self.arrived(session).await
+        };
+        join!(biased; self.groups_in_turn(session, question, Some(turn)), arrived)
+    }
+
+    async fn groups_in_turn(
+        &self,
+        session: &Session,
+        question: &Question,
+        turn: SendSignal,
+    ) -> Result<Groups, Error> {
         if let Some(schema) = &self.inner.index_schema {
             // A fleet keeps its queues open while their sessions come and go.
             session.set_index_schema(&self.profile().relation(), Some(schema));
         }
-        self.groups_by(session, &self.groups_sql(question), question).await
+        self.groups_by(session, &self.groups_sql(question), question, turn).await
     }
 
     /// The errors of the first rows that were left behind. They come as if they were blocked jobs, because only failed and
@@ -154,7 +180,7 @@ impl Queue {
         library.states.insert(JobState::Failed, vec![rows]);
         let question = Question::about(JobState::Failed, Rows::UpTo(most), Detail::Errors);
         let sql = LibraryBuilder { l: &library, ..self.builder() }.groups(&question, self.groups_of());
-        let mut groups = self.groups_by(session, &sql, &question).await?.groups;
+        let mut groups = self.groups_by(session, &sql, &question, None).await?.groups;
         for group in &mut groups {
             group.class.state = JobState::Blocked;
         }
@@ -170,12 +196,13 @@ impl Queue {
         session: &Session,
         sql: &GroupsSql,
         question: &Question,
+        turn: SendSignal,
     ) -> Result<Groups, Error> {
         let GroupsSql { statement, branches } = sql;
         if branches.is_empty() {
             return Ok(Groups::default());
         }
-        let rows = self.run_groups(session, statement, question).await?;
+        let rows = self.run_groups(session, statement, question, turn).await?;
         let mut found = self.read_groups(&rows, question, branches.clone())?;
         if question.wanted.iter().any(|wanted| wanted.detail == Detail::Errors) {
             found.groups = Box::pin(self.merge_by_cause(session, found.groups)).await?;
@@ -210,6 +237,7 @@ impl Queue {
         session: &Session,
         statement: &Statement,
         question: &Question,
+        turn: SendSignal,
     ) -> Result<Vec<Row>, Error> {
         let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
         let limit_of = |state: JobState| question.of_state(state)?.limit();
@@ -237,7 +265,9 @@ impl Queue {
             THINNING.is(&thinning),
             NAMED_TYPES.is(&question.named_types),
         ];
-        self.query(session, statement, &values).await
+        session
+            .query_in_turn(statement.text(), &statement.bind(&self.values_and_places(&values))?, turn)
+            .await
     }
 
     fn read_groups(

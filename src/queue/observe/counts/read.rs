@@ -85,13 +85,14 @@ impl Queue {
                                from has_sequence_privilege($1::text, 'select, usage') is_known";
         let (row, why) = match &self.inner.sequence {
             Some(sequence) if !self.arrivals_lag() => (
-                session.query_one(LAST_ID, &[(&sequence.name, Type::TEXT)]).await?,
+                session.query_catalog_one(LAST_ID, &[(&sequence.name, Type::TEXT)]).await?,
                 "no privilege to read the id sequence",
             ),
             _ if self.is_watched_through_sql() => {
                 let table = self.profile().relation();
-                let row =
-                    session.query_one(include_str!("../sql/inserts.sql"), &[(&table, Type::TEXT)]).await?;
+                let row = session
+                    .query_catalog_one(include_str!("../sql/inserts.sql"), &[(&table, Type::TEXT)])
+                    .await?;
                 (row, "the server counts no inserts here")
             }
             _ => return Err(Error::NotApplicable("the id has no sequence".to_owned())),

@@ -32,7 +32,9 @@ async fn read(asking: Asking<'_>) -> Result<Option<Flood>, Error> {
     if ready < FLOOD_JOBS || oldest_s < Some(BACKLOG_S) {
         return Ok(None);
     }
-    let most = MOST_ROWS.min(cap);
+    // An exact count reads as many rows in each pass.
+    let is_counted = counts.ready.exact_value().is_some() && ready < MOST_ROWS.unsigned_abs();
+    let most = if is_counted { MOST_ROWS } else { MOST_ROWS.min(cap) };
     let rows = match queue.query(session, sql, &[LIMIT.is(&most)]).await {
         Err(e) if e.is_session_lost() => return Err(e),
         // The verdict is whole without it.

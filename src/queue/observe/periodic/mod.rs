@@ -14,6 +14,7 @@ mod library_workers;
 mod other_states;
 mod overdue;
 mod poll;
+mod priorities;
 mod read;
 mod repeats;
 mod slow_claims;
@@ -29,6 +30,7 @@ pub(crate) const PERIODIC_READS: &[&dyn AnyRead] = &[
     &poll::READ,
     &became_due::READ,
     &flood::READ,
+    &priorities::READ,
     &slow_claims::READ,
     &last_give_up::READ,
     &library_workers::READ,

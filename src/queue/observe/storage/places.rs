@@ -66,12 +66,19 @@ impl Queue {
         statement: &Statement,
         values: &[Named<Param<'_>>],
     ) -> Result<Vec<Row>, Error> {
+        statement.rows(session, &self.values_and_places(values)).await
+    }
+
+    pub(in crate::queue) fn values_and_places<'a>(
+        &'a self,
+        values: &[Named<Param<'a>>],
+    ) -> Vec<Named<Param<'a>>> {
         let mut values = values.to_vec();
         for state in self.inner.missing.placed() {
             values.push(
                 pages_of(*state).is(self.places.get(state).map_or(&NO_PAGES, |places| &places.pages)),
             );
         }
-        statement.rows(session, &values).await
+        values
     }
 }

@@ -4,8 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use tokio::join;
-
 use super::budget::{Budget, CHEAP, FEW_ROWS, FIRST_ROWS, Pauses};
 use super::method::{Allowance, Chooser, Method};
 use super::survey::SLICE;
@@ -128,7 +126,7 @@ impl Counting {
         self.choose_methods(terms, now);
         loop {
             let question = self.question(terms, fallback);
-            let (answer, arrived) = join!(queue.groups(session, &question), queue.arrived(session));
+            let (answer, arrived) = queue.groups_and_arrived(session, &question).await;
             attempts += 1;
             if attempts > 1 {
                 repeats_took += match &answer {

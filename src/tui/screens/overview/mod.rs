@@ -11,7 +11,7 @@ use ratatui::layout::{Layout, Margin, Rect};
 
 use super::events;
 use crate::tui::state::lists::List;
-use crate::tui::widgets::figures::{self, Heights, Picture};
+use crate::tui::widgets::figures::{self, Heights, Picture, Shapes};
 use crate::tui::{Role, Ui, paint};
 use budget::{Budget, Wants};
 
@@ -24,9 +24,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         types: sections::rows_of(ui, List::Types),
         types_first: ui.app.list() != List::Workers,
     };
-    let has_notify_queue = area.height > figures::SMALLEST && figures::notify_queue::has_row(ui);
-    let budget = Budget::of(area.height - u16::from(has_notify_queue), wants);
-    let heights = Heights::new(budget.graphs, has_notify_queue);
+    let shapes = Shapes::of(ui, area.height);
+    let budget = Budget::of(area.height - u16::from(shapes.has_notify_queue), wants);
+    let heights = Heights::new(budget.graphs, shapes);
     let [frame, below] =
         Layout::vertical([Length(heights.total() + budget.holders + budget.types), Fill(1)]).areas(area);
     if let Some(picture) = figures::draw(ui, buf, frame, heights) {

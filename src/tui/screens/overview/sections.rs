@@ -14,8 +14,7 @@ use crate::tui::screens::workers_page::workers;
 use crate::tui::state::Msg;
 use crate::tui::state::lists::{ColumnName, List, TypeColumn, TypeLine, WorkerColumn, WorkerLine};
 use crate::tui::state::table::{Row, Table};
-use crate::tui::widgets::chart::Bar;
-use crate::tui::widgets::figures::row_graphs::{self, Subject};
+use crate::tui::widgets::figures::row_graphs::{self, RowGraph, Subject};
 use crate::tui::widgets::figures::{Axis, Picture};
 use crate::tui::widgets::grid::{Widths, filter_title, marked_role};
 use crate::tui::widgets::reading::title_note;
@@ -44,7 +43,7 @@ struct Section<'a, C: ColumnName> {
     name: fn(&C::Row) -> &str,
     mark: fn(Ui<'_>, &C::Row) -> Option<Level>,
     cells: fn(Ui<'_>, &C::Row, Widths<'_, C>) -> Cells,
-    graph: fn(Ui<'_>, Axis, Subject<'_>) -> Vec<Option<Bar>>,
+    graph: fn(Ui<'_>, Axis, Subject<'_>) -> RowGraph,
     /// What's true of the rows without a line, such as `, all active`.
     about_others: fn(&[&C::Row]) -> String,
 }
@@ -113,7 +112,7 @@ pub(super) fn draw_holders(ui: Ui<'_>, buf: &mut Buffer, picture: Picture) {
     draw_mark(ui, buf, line, mark);
     draw_cells(buf, line, &unnamed_leases::cells(ui, sample, mark, Widths::new(&widths)), &widths);
     let bars = row_graphs::of_holder(ui, axis, Subject::AllBut(&[]));
-    row_graphs::draw(ui, buf, Rect { y, height: 1, ..graphs }, axis, &bars);
+    row_graphs::draw(ui, buf, Rect { y, height: 1, ..graphs }, axis, bars);
     if rest.is_empty() {
         return;
     }
@@ -206,7 +205,7 @@ where
                 paint::select(ui, buf, line_at(y));
             }
             let bars = (self.graph)(ui, axis, Subject::One((self.name)(line)));
-            row_graphs::draw(ui, buf, Rect { y, height: 1, ..graphs }, axis, &bars);
+            row_graphs::draw(ui, buf, Rect { y, height: 1, ..graphs }, axis, bars);
             let whole = Rect { width: graphs.right() - texts.x, ..line_at(y) };
             ui.zones.borrow_mut().add(whole, Msg::Row { list: self.list, row: *row, top: 0 });
             y += 1;
@@ -321,7 +320,7 @@ where
         let is_summed_up = self.list == List::Workers && ui.app.has_unnamed_leases();
         if ui.app.table(self.list).filter.is_empty() && !is_summed_up {
             let names = Vec::from_iter(shown.iter().map(|row| (self.name)(self.rows[*row])));
-            row_graphs::draw(ui, buf, graphs, axis, &(self.graph)(ui, axis, Subject::AllBut(&names)));
+            row_graphs::draw(ui, buf, graphs, axis, (self.graph)(ui, axis, Subject::AllBut(&names)));
         }
     }
 }

@@ -40,9 +40,9 @@ pub(super) fn cells(
     };
     let leases = sample.shown_leases().value().into_iter().flatten();
     let oldest =
-        leases.filter(|lease| lease.known_start().is_some()).min_by_key(|lease| lease.known_start());
+        leases.filter(|lease| lease.shown_start().is_some()).min_by_key(|lease| lease.shown_start());
     let time = |lease: &Lease| {
-        held_text(lease.known_start(), lease.is_start_known() && sample.has_all_leases(), sampled_at(ui))
+        held_text(lease.shown_start(), lease.is_start_known() && sample.has_all_leases(), sampled_at(ui))
     };
     let name = if ui.app.holds_by_lock() { "locked rows" } else { "not recorded" };
     widths.row(|column, cells| match column {

@@ -1,59 +1,144 @@
-//! What pgwake hears on a queue whose workers report nothing: each wake-up at its time, and who else listens.
+//! What pgwake sees of a queue whose workers report nothing: the chain, its figures and the listeners, on one time axis.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Constraint::{Fill, Length};
-use ratatui::layout::{Layout, Rect};
+use ratatui::layout::Rect;
 
-use super::lanes::{self, Lanes, Window};
+use super::chain::{self, rate_of};
+use super::channel::Channel;
+use super::lanes::{Lanes, Window};
 use super::listeners::Listeners;
-use crate::config::keys::Action;
-use crate::model::ListenState;
-use crate::tui::Ui;
+use crate::diagnosis::series::Curve;
+use crate::text::{millis, percent};
+use crate::tui::screens::sections::{FRAME, Sections};
+use crate::tui::widgets::figures::{self, Picture, listener_graphs, notify_queue};
+use crate::tui::widgets::reading::{format_reading, whole_seconds};
+use crate::tui::{Role, Ui, paint};
 
-/// The wake-ups, the waiting jobs and the time axis, in their frame.
-const TIMELINES: u16 = 5;
+const NAME: usize = 19;
+const FIGURE: usize = 10;
+/// Cells for the names, the figures and their notes.
+const TEXTS: u16 = 51;
+/// Without a start on record, the bound of a wait is that of this many seconds.
+const BOUND_SPAN_S: u64 = 30;
 
-/// Why there are no wake-ups to show.
-pub(super) fn why_nothing(ui: Ui<'_>) -> Option<String> {
-    let (world, facts) = (ui.app.world(), ui.app.facts()?);
-    if let Some(possible) = facts.possible_channels.as_ref().filter(|_| !world.knows_channel(facts)) {
-        let key = ui.app.keys().key_text(Action::Table);
-        if !possible.is_empty() {
-            let names = possible.join(" or ");
-            return Some(format!(
-                "This queue's channel is unknown. It may be {names}. Press {key} to choose."
-            ));
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Row {
+    Added,
+    WakeUps,
+    Wait,
+    Claimed,
+    NotifyQueue,
+}
+
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, channel: &Channel) {
+    let room = area.width.saturating_sub(FRAME);
+    let listeners = Listeners::find(ui);
+    let mut page = Sections::draw(ui, buf, area, room.saturating_sub(TEXTS + 1));
+    page.heading(ui, buf, &channel.title, false);
+    match &channel.why_silent {
+        Some(why) => {
+            let lines = Vec::from_iter(
+                paint::wrap(why, room.into()).into_iter().map(|it| vec![ui.piece(it, Role::Text)]),
+            );
+            paint::draw_lines(buf, page.take_wide(lines.len() as u16), &lines);
         }
-        if facts.channel.is_none() {
-            return Some(format!(
-                "This queue's channel is unknown. No session is seen to use one, so its workers probably poll. Press {key} to name it."
-            ));
+        None => {
+            chain::draw(ui, buf, page.take_wide(chain::LINES), &listeners);
+            Lanes::live(ui, Window::of_one_line(ui, area.width)).draw_wake_ups(ui, buf, page.take_wide(1));
         }
     }
-    let Some(channel) = facts.all_channels().next() else {
-        return Some("This queue has no channel for wake-ups, so its workers poll.".to_owned());
-    };
-    match world.listen {
-        ListenState::Deaf => {
-            Some("pgwake can't hear wake-ups on this connection. Events says why.".to_owned())
+    let mut rows = vec![Row::Added];
+    rows.extend(channel.why_silent.is_none().then_some(Row::WakeUps));
+    rows.extend(describe_wait(ui).map(|_| Row::Wait));
+    rows.extend(channel.why_silent.is_some().then_some(Row::Claimed));
+    rows.extend(channel.is_in_use.then_some(Row::NotifyQueue));
+    // Each row has a rule and a line.
+    let least = rows.len() as u16 * 2;
+    let for_listeners =
+        listeners.height().min(page.lines_left().saturating_sub(least).max(page.lines_left() / 3));
+    let has_rules = page.lines_left() - for_listeners >= least;
+    let mut spare = (page.lines_left() - for_listeners).saturating_sub(least);
+    let is_filling = ui.app.assessment(ui.now).is_some_and(|it| it.blamed.notify_queue.is_some());
+    let grows = |row: &Row| *row != Row::NotifyQueue || is_filling;
+    for (at, row) in rows.iter().enumerate() {
+        let growing = rows[at..].iter().filter(|row| grows(row)).count() as u16;
+        let more = if grows(row) { spare.div_ceil(growing) } else { 0 };
+        spare -= more;
+        let rule = if has_rules { page.heading(ui, buf, &[], false) } else { None };
+        let place = page.take(1 + more);
+        if let Some((rule, top)) = rule.zip(row.draw(ui, buf, place, channel.why_silent.is_none())) {
+            figures::draw_scale(ui, buf, Rect { y: rule.y, height: 1, ..place.graphs }, &top);
         }
-        ListenState::Up { .. } if !world.knows_channel(facts) => {
-            Some(format!("No wake-up has come on {channel}, so these workers probably poll."))
+    }
+    listeners.draw(ui, buf, &mut page);
+}
+
+impl Row {
+    /// Returns the top of its scale. The chain has the two rates, if it's there.
+    fn draw(
+        self,
+        ui: Ui<'_>,
+        buf: &mut Buffer,
+        Picture { texts, graphs, axis }: Picture,
+        has_chain: bool,
+    ) -> Option<String> {
+        let rate = |curve| if has_chain { String::new() } else { rate_of(ui, curve) };
+        let (name, figure, note) = match self {
+            Self::Added => ("Jobs added", rate(Curve::Arrived), String::new()),
+            Self::WakeUps => ("Wake-ups", rate(Curve::WakeUps), String::new()),
+            Self::Claimed => (
+                "Jobs claimed",
+                format_reading(ui, &figures::claimed(ui), |it| crate::text::rate(*it)).value,
+                String::new(),
+            ),
+            Self::Wait => {
+                let Wait { figure, note } = describe_wait(ui)?;
+                ("Wait of a new job", figure, note)
+            }
+            Self::NotifyQueue => {
+                let usage =
+                    format_reading(ui, &ui.app.sample()?.vitals.queue_usage, |share| percent(*share));
+                (
+                    "Notification queue",
+                    usage.value,
+                    format!("warns at {:.0}%", ui.app.setup().thresholds.queue_usage_warn * 100.0),
+                )
+            }
+        };
+        let line = vec![
+            ui.piece(format!("{name:NAME$}"), Role::Text),
+            ui.piece(format!("{figure:>FIGURE$}  "), Role::Title),
+            ui.piece(note, Role::Dim),
+        ];
+        paint::draw_lines(buf, texts, &[line]);
+        match self {
+            Self::Added => listener_graphs::draw_rate(ui, buf, graphs, axis, Curve::Arrived),
+            Self::WakeUps => listener_graphs::draw_rate(ui, buf, graphs, axis, Curve::WakeUps),
+            Self::Claimed => listener_graphs::draw_rate(ui, buf, graphs, axis, Curve::Claimed),
+            Self::Wait => listener_graphs::draw_waits(ui, buf, graphs, axis),
+            Self::NotifyQueue => Some(notify_queue::draw_graph(ui, buf, graphs, axis)),
         }
-        _ => None,
     }
 }
 
-/// Returns the rest of the area, which has `wanted` lines if there's room.
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, wanted: u16) -> Rect {
-    let listeners = Listeners::find(ui);
-    let (least, most) = listeners.height().into_inner();
-    let below = area.height.saturating_sub(TIMELINES);
-    // Where both don't fit, they share the room.
-    let height = below.saturating_sub(wanted).min(most).max(least.min(below / 2 + 1)).min(below);
-    let [timelines, rows, rest] =
-        Layout::vertical([Length(TIMELINES), Length(height), Fill(1)]).areas(area);
-    lanes::draw_live(ui, buf, timelines, &Lanes::live(ui, Window::live(ui, area.width)));
-    listeners.draw(ui, buf, rows);
-    rest
+struct Wait {
+    figure: String,
+    note: String,
+}
+
+/// By the leases that pgwake has seen, or else a bound by the oldest job of each sample. `None` if the table dates no job.
+fn describe_wait(ui: Ui<'_>) -> Option<Wait> {
+    let (queue, sample) = ui.app.queue().zip(ui.app.sample())?;
+    let seen = queue.seen_waits.lately();
+    if seen.p50.is_some() {
+        return Some(Wait { figure: millis(seen.p50), note: format!("p95 {}", millis(seen.p95)) });
+    }
+    if let Some(oldest_s) = sample.vitals.oldest_ready.value()?.filter(|s| *s > BOUND_SPAN_S as f64) {
+        return Some(Wait { figure: format!("≥{}", whole_seconds(oldest_s)), note: String::new() });
+    }
+    let lately =
+        figures::Axis::with_span(ui, BOUND_SPAN_S, BOUND_SPAN_S as u16).read(ui, Curve::OldestReady);
+    let longest_s = lately.iter().filter_map(|column| column.value).fold(0.0, f64::max);
+    let bound_s = (longest_s + sample.cost.effective_ms as f64 / 1e3).ceil();
+    Some(Wait { figure: format!("under {}", whole_seconds(bound_s)), note: String::new() })
 }

@@ -62,6 +62,11 @@ impl Window {
         }
     }
 
+    /// The same for a line that has no total at its end.
+    pub(super) fn of_one_line(ui: Ui<'_>, width: u16) -> Self {
+        Self::live(ui, if width >= WIDE { width + TOTALS as u16 } else { width })
+    }
+
     /// A whole lesson. It grows to the right until the lesson ends.
     pub(super) fn of_lesson(
         since: DateTime<Utc>,
@@ -215,6 +220,17 @@ impl<'a> Lanes<'a> {
         }
     }
 
+    /// Only the wake-ups, behind the time that the line shows.
+    pub(super) fn draw_wake_ups(&self, ui: Ui<'_>, buf: &mut Buffer, line: Rect) {
+        let Some(queue) = self.queue else { return };
+        let seconds = (self.window.columns() as i64 * self.window.column_ms + 500) / 1_000;
+        let mut pieces = vec![ui.piece(format!("{:NAME$} ", format!("last {seconds} s")), Role::Dim)];
+        pieces.extend(
+            self.wakeups(ui, queue).rows.concat().into_iter().map(|(symbol, role)| ui.piece(symbol, role)),
+        );
+        paint::draw_lines(buf, line, &[pieces]);
+    }
+
     fn commits(&self, queue: &QueueState) -> Lane {
         let Window { edges, column_ms, .. } = &self.window;
         let jobs = queue.steps.counts(&Who::Producer, edges);
@@ -295,6 +311,8 @@ impl<'a> Lanes<'a> {
                 SessionStage::Working => ("", '▄', Role::Ok),
                 SessionStage::Lent => ("with the worker ", '·', Role::Text),
                 SessionStage::InPool => ("in the pool ", '─', Role::Warn),
+                SessionStage::Stalled => ("stalls ", '·', Role::Warn),
+                SessionStage::Dead => ("✖ dead ", ' ', Role::Warn),
                 SessionStage::Idle => ("", ' ', Role::Dim),
                 SessionStage::Woken => {
                     wakeups.push(at);
@@ -425,13 +443,18 @@ fn bar(eighths: u64, level: u16) -> char {
     EIGHTHS[eighths.saturating_sub(u64::from(level) * 8).min(8) as usize]
 }
 
-pub(super) fn draw_live(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lanes: &Lanes<'_>) {
-    // Without reports, the wake-ups have a row of their own below.
-    let heard =
-        ui.app.finding_facts(ui.now).and_then(|facts| facts.heard).filter(|_| ui.app.has_reported_steps());
+/// `channel` is its name, unless the chain is on the screen.
+pub(super) fn draw_live(
+    ui: Ui<'_>,
+    buf: &mut Buffer,
+    area: Rect,
+    lanes: &Lanes<'_>,
+    channel: Option<&Piece>,
+) {
+    let heard = ui.app.finding_facts(ui.now).and_then(|facts| facts.heard).filter(|_| channel.is_some());
     let heard = heard.map_or_else(String::new, |heard| format!(" · wake-ups {}", rate(heard.per_second)));
     let title = [
-        ui.piece("Live", Role::Title),
+        channel.cloned().unwrap_or_else(|| ui.piece("Live", Role::Title)),
         ui.piece(heard, Role::Dim),
         ui.piece(lanes.window.scale(), Role::Dim),
         ui.piece(", the newest is on the right", Role::Dim),

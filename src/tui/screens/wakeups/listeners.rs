@@ -1,5 +1,5 @@
-//! The wake-ups and each listener as rows on the Overview's time axis. Sessions with the same host and application share a row,
-//! because a pid changes with each reconnect.
+//! Each listener as a row on the time axis. Sessions with the same host and application share a row, because a pid changes with
+//! each reconnect.
 
 use std::collections::BTreeMap;
 
@@ -7,21 +7,15 @@ use chrono::{DateTime, Utc};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::diagnosis::series::Curve;
 use crate::model::{Quality, Sample};
-use crate::text::{ago, channel_after, count, counted, fit_middle, pad_left, rate, width};
-use crate::tui::widgets::figures::{self, Axis, listener_graphs};
-use crate::tui::widgets::reading::empty_list;
+use crate::text::{ago, channel_after, count, counted, fit, fit_middle, pad_left};
+use crate::tui::screens::sections::Sections;
+use crate::tui::widgets::figures::{Picture, listener_graphs};
 use crate::tui::{Role, Ui, paint};
 
-const TITLE: &str = "Wake-ups and listeners";
-const NAME: usize = 24;
-const LONGEST_NAME: usize = 36;
-const NOW: usize = 13;
-const RECONNECTS: usize = 12;
-/// The frame, and the row of the wake-ups.
-const FEWEST_LINES: u16 = 3;
-const TALLEST_GRAPH: u16 = 5;
+const NAME: usize = 26;
+const STATE: usize = 14;
+const RECONNECTS: usize = 11;
 
 #[derive(Default)]
 struct Listener {
@@ -98,76 +92,67 @@ impl Listeners {
         }
     }
 
-    /// The lines that it can use.
-    pub(super) fn height(&self) -> std::ops::RangeInclusive<u16> {
-        let least = FEWEST_LINES + self.by_name.len().clamp(1, 1_000) as u16;
-        least..=least + TALLEST_GRAPH - 1
+    pub(super) fn are_any_there(&self) -> bool {
+        self.by_name.values().any(|listener| listener.sessions > 0)
     }
 
-    pub(super) fn draw(&self, ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-        let inner = paint::draw_padded_panel(ui, buf, area, &[ui.piece(TITLE, Role::Title)], Role::Border);
-        let longest = self.by_name.keys().map(|name| width(name)).max().unwrap_or(0);
-        let name_cells = longest.min(LONGEST_NAME).min(usize::from(inner.width / 3)).max(NAME);
-        let text_cells = (name_cells + NOW + RECONNECTS + 2) as u16;
-        if inner.height == 0 || inner.width < text_cells {
+    pub(super) fn has_any_left(&self) -> bool {
+        self.by_name.values().any(|listener| listener.sessions == 0)
+    }
+
+    /// `2`, or `1 of 2`. A session shows only its last statement, so none that's seen isn't none.
+    pub(super) fn describe_count(&self) -> String {
+        let there = self.by_name.values().filter(|listener| listener.sessions > 0).count();
+        match self.by_name.len() {
+            0 => "none is seen".to_owned(),
+            all if all == there => count(all as u64),
+            all => format!("{there} of {all}"),
+        }
+    }
+
+    /// With its heading. Without a listener, there's no such section.
+    pub(super) fn height(&self) -> u16 {
+        if self.by_name.is_empty() { 0 } else { 1 + self.by_name.len().min(1_000) as u16 }
+    }
+
+    /// Takes the lines that are left.
+    pub(super) fn draw(&self, ui: Ui<'_>, buf: &mut Buffer, page: &mut Sections) {
+        if self.by_name.is_empty() {
             return;
         }
-        let graphs = Rect { x: inner.x + text_cells, width: inner.width - text_cells, ..inner };
-        let axis = Axis::new(ui, graphs.width);
-        for (head, end) in [("now", name_cells + NOW), ("reconnects", name_cells + NOW + RECONNECTS)] {
-            let x = inner.x + (end - head.len()) as u16;
-            paint::clear(buf, Rect::new(x - 1, area.y, head.len() as u16 + 2, 1));
-            paint::draw_text(buf, x, area.y, head.len() as u16, head, ui.style(Role::Dim));
-        }
-        figures::draw_time_axis(
-            ui,
-            buf,
-            Rect { y: area.bottom() - 1, height: 1, ..graphs },
-            axis.span,
-            &[],
-        );
-        let draw_row = |buf: &mut Buffer, y: u16, name: &str, now: paint::Piece, reconnects: String| {
+        let title = [
+            ui.piece("Listeners ", Role::Title),
+            ui.piece("─".repeat(NAME - "Listeners  ".len()), Role::Border),
+            ui.piece(" state ", Role::Dim),
+            ui.piece("─".repeat(STATE + RECONNECTS - "state  reconnects".len()), Role::Border),
+            ui.piece(" reconnects", Role::Dim),
+        ];
+        page.heading(ui, buf, &title, false);
+        let Picture { texts, graphs, axis } = page.take(page.lines_left());
+        let draw_row = |buf: &mut Buffer, y: u16, name: &str, state: paint::Piece, reconnects: String| {
             let pieces = [
-                ui.piece(fit_middle(name, name_cells), Role::Text),
-                (pad_left(&now.0, NOW), now.1),
+                ui.piece(format!("{} ", fit_middle(name, NAME - 1)), Role::Text),
+                (fit(&state.0, STATE), state.1),
                 ui.piece(pad_left(&reconnects, RECONNECTS), Role::Text),
             ];
-            paint::draw_line(buf, inner.x, y, text_cells, &pieces);
+            paint::draw_line(buf, texts.x, y, texts.width, &pieces);
         };
-
-        let rows = self.by_name.len().clamp(1, 1_000) as u16;
-        let graph = Rect { height: inner.height.saturating_sub(rows).max(1), ..graphs };
-        let now = ui.app.shown_now(ui.now).mono;
-        let heard = ui.app.series().and_then(|series| series.rate(Curve::WakeUps, now));
-        draw_row(
-            buf,
-            inner.y,
-            "wake-ups",
-            ui.piece(heard.map_or("—".to_owned(), rate), Role::Text),
-            String::new(),
-        );
-        listener_graphs::draw_wake_ups(ui, buf, graph, axis);
-
-        let room = usize::from(inner.bottom() - graph.bottom());
-        if self.by_name.is_empty() && room > 0 {
-            let none = "No other listener is seen. A session shows only its last statement.";
-            let (text, role) = empty_list(ui.app.sample().map(|sample| &sample.sessions), none);
-            paint::draw_text(buf, inner.x, graph.bottom(), inner.width, &text, ui.style(role));
-        }
+        let room = usize::from(texts.height);
         let shown = self.choose(room);
         let server_now = ui.app.server_now(ui.now);
-        for (y, (name, listener)) in (graph.bottom()..).zip(&shown) {
+        for (y, (name, listener)) in (texts.y..).zip(&shown) {
             let last_seen = listener.left_at.max(listener.reconnects.last().copied());
             let (state, until) = match listener.left_at {
-                _ if listener.sessions > 0 => {
+                _ if listener.sessions == 1 => (ui.piece("listens", Role::Text), None),
+                _ if listener.sessions > 1 => {
                     (ui.piece(counted(listener.sessions, "session"), Role::Text), None)
                 }
                 Some(at) if Some(at) == last_seen => {
                     let verb = if listener.is_still_connected { "ended" } else { "left" };
-                    let text = format!("{verb} {}", ago((server_now - at).as_seconds_f64()));
+                    let text = format!("▲ {verb} {}", ago((server_now - at).as_seconds_f64()));
                     (ui.piece(text, Role::Warn), last_seen)
                 }
-                _ => (ui.piece("away", Role::Warn), last_seen),
+                _ => (ui.piece("▲ away", Role::Warn), last_seen),
             };
             let reconnects = listener.reconnects.len() as u64;
             draw_row(
@@ -189,7 +174,7 @@ impl Listeners {
         }
         if shown.len() < self.by_name.len().min(room) {
             let others = format!("{} others", count((self.by_name.len() - shown.len()) as u64));
-            paint::draw_text(buf, inner.x, inner.bottom() - 1, inner.width, &others, ui.style(Role::Dim));
+            paint::draw_text(buf, texts.x, texts.bottom() - 1, texts.width, &others, ui.style(Role::Dim));
         }
     }
 

@@ -1,6 +1,6 @@
 //! How many lines each section of the page gets.
 //!
-//! Each list gets a few rows, and then the one with the focus gets the rest of its own. Spare lines go to the details.
+//! Each list gets a few rows, and then the one with the focus gets the rest of its own. Spare lines go to the workers' graphs, and then to the details.
 //! In a high window, the details always have a few.
 
 /// The line of a list's column heads.
@@ -9,6 +9,7 @@ pub(super) const HEADS: u16 = 1;
 const BORDERS: u16 = 4;
 const FEW_ROWS: u16 = 3;
 const FEW_DETAILS: u16 = 6;
+const TALLEST: u16 = 12;
 const DETAILS_FROM: u16 = 27;
 /// The place of its section.
 const WORKERS: usize = 1;
@@ -33,7 +34,7 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    pub(super) fn of(height: u16, wants: [Wants; 3]) -> Self {
+    pub(super) fn of(height: u16, wants: [Wants; 3], has_graphs: bool) -> Self {
         let nothing = Share { list: 0, footnotes: 0 };
         let mut budget = Self { shares: [nothing; 3], left: height.saturating_sub(BORDERS) };
         let few = HEADS + FEW_ROWS;
@@ -50,6 +51,12 @@ impl Budget {
         let missing = wants[WORKERS].list - budget.shares[WORKERS].list;
         budget.shares[WORKERS].list += budget.take(missing);
         budget.grow(wants, |_| u16::MAX);
+        let workers = wants[WORKERS].list.saturating_sub(HEADS);
+        if has_graphs && workers > 0 {
+            // A small window keeps half of its spare lines for the details.
+            let spare = if height >= DETAILS_FROM { budget.left } else { budget.left / 2 };
+            budget.shares[WORKERS].list += budget.take((spare / workers).min(TALLEST - 1) * workers);
+        }
         budget
     }
 

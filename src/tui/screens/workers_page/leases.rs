@@ -3,14 +3,14 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::{Place, Section, age_note, dim_lines};
+use super::{Section, age_note, dim_lines};
 use crate::model::{Lease, RowLocks, Sample, Screen};
 use crate::text::{count, counted, fit};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::figures::Axis;
+use crate::tui::widgets::figures::{Axis, Picture};
 use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry, held_text, sampled_at};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, is_old, row_role};
@@ -57,11 +57,14 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<Lease>> {
     columns
 }
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Place, empty: (String, Role)) {
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Picture, empty: (String, Role)) {
     let columns = columns(ui, place.texts.width);
     let grid = Grid { list: List::Leases, columns: &columns, rows: ui.app.leases(), empty };
-    let graphs =
-        Graphs { area: place.graphs, draw: &|buf, line, lease| draw_bar(ui, buf, line, place.axis, lease) };
+    let draw = |buf: &mut Buffer, line, lease: &Lease| {
+        draw_bar(ui, buf, line, place.axis, lease);
+        None
+    };
+    let graphs = Graphs { area: place.graphs, draw: &draw, may_grow: false };
     let mark = |lease: &Lease| ui.app.lease_mark(lease);
     let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };
     grid.draw(ui, buf, place.texts, look, |lease, w| row(ui, lease, w));
@@ -72,7 +75,7 @@ fn draw_bar(ui: Ui<'_>, buf: &mut Buffer, line: Rect, axis: Axis, lease: &Lease)
     let read_at = ui.app.sample().and_then(|sample| sample.shown_leases().at());
     let is_old = is_old(ui, Sample::shown_leases);
     let until = read_at.filter(|_| is_old).unwrap_or_else(|| ui.app.server_now(ui.now));
-    let columns = axis.between(ui, lease.known_start().unwrap_or(until), until);
+    let columns = axis.between(ui, lease.shown_start().unwrap_or(until), until);
     let role =
         if is_old { Role::Dim } else { grid::marked_role(ui, ui.app.lease_mark(lease), Role::Spark) };
     paint::draw_text(
@@ -148,7 +151,7 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
     let kind = ui.app.short_type(&lease.job_type, queue.filter(|_| w.of(LeaseColumn::Queue) > 0));
-    let held = held_text(lease.known_start(), lease.is_start_known(), now);
+    let held = held_text(lease.shown_start(), lease.is_start_known(), now);
 
     let backend = match ui.app.sample().and_then(|s| s.locker_of(&lease.id)) {
         Some(locker) => locker.pid,

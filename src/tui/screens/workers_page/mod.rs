@@ -8,6 +8,7 @@ pub(in crate::tui) mod workers;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
+use super::sections::{FRAME, NARROWEST_GRAPH, Sections};
 use crate::config::keys::Action;
 use crate::model::Reading;
 use crate::text::wrap;
@@ -15,16 +16,10 @@ use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen};
 use crate::tui::widgets::column_widths::least_room;
-use crate::tui::widgets::figures::{self, Axis};
 use crate::tui::widgets::reading::title_note;
 use crate::tui::widgets::rows::Rows;
 use crate::tui::{Role, Ui, panes};
-use budget::{Budget, Share, Wants};
-
-/// Cells of the frame and its padding.
-const FRAME: u16 = 4;
-/// A narrower graph would show nothing.
-const NARROWEST_GRAPH: u16 = 12;
+use budget::{Budget, Wants};
 
 /// What a section says apart from its rows.
 struct Section {
@@ -38,58 +33,27 @@ struct Section {
     footnotes: Rows,
 }
 
-/// Where the list of a section goes.
-#[derive(Clone, Copy)]
-struct Place {
-    texts: Rect,
-    graphs: Rect,
-    axis: Axis,
-}
-
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let room = area.width.saturating_sub(FRAME);
     let graph_cells = graph_cells(ui, room);
     let sections = [leases::section(ui, room), workers::section(ui), sessions::section(ui)];
-    let budget = Budget::of(area.height, sections.each_ref().map(|it| it.wants(ui, room)));
+    let budget = Budget::of(area.height, sections.each_ref().map(|it| it.wants(ui, room)), graph_cells > 0);
     let frame = Rect { height: budget.frame_height().min(area.height), ..area };
-    let inner = paint::draw_padded_panel(ui, buf, frame, &[], Role::Border);
-    let graphs = Rect { x: inner.right() - graph_cells, width: graph_cells, ..inner };
-    let texts = Rect { width: if graph_cells > 0 { room - graph_cells - 1 } else { room }, ..inner };
-    let axis = Axis::new(ui, graph_cells);
-
-    let mut y = frame.y;
+    let mut page = Sections::draw(ui, buf, frame, graph_cells);
     for (section, share) in sections.into_iter().zip(budget.shares) {
-        if y + 1 >= frame.bottom() {
-            break;
+        let title =
+            if section.rows == 0 && share.list == 0 { section.one_line(ui) } else { section.title(ui) };
+        let Some(heading) = page.heading(ui, buf, &title, ui.app.shows(section.screen)) else { break };
+        let binding = ui.app.keys().binding(Action::Show(section.screen));
+        if let Some(key) = binding.and_then(|binding| binding.keys.first()) {
+            ui.zones.borrow_mut().add(heading, Msg::Key(*key));
         }
-        let heading = Rect { y, height: 1, ..frame };
-        let border = ui.style(if ui.app.shows(section.screen) { Role::Focus } else { Role::Border });
-        if y == frame.y {
-            buf.set_style(heading, border);
-            figures::draw_marks(ui, buf, Rect { y, height: 1, ..graphs }, axis);
-        } else {
-            paint::draw_rule(buf, heading, border);
-        }
-        section.draw_title(ui, buf, heading, share);
-        let list = |part: Rect| Rect { y: y + 1, height: share.list, ..part };
-        let place = Place { texts: list(texts), graphs: list(graphs), axis };
         match section.screen {
-            Screen::Workers => workers::draw(ui, buf, place, section.empty),
-            Screen::Leases => leases::draw(ui, buf, place, section.empty),
-            _ => sessions::draw(ui, buf, list(inner), section.empty),
+            Screen::Workers => workers::draw(ui, buf, page.take(share.list), section.empty),
+            Screen::Leases => leases::draw(ui, buf, page.take(share.list), section.empty),
+            _ => sessions::draw(ui, buf, page.take_wide(share.list), section.empty),
         }
-        y += 1 + share.list;
-        paint::draw_lines(buf, Rect { y, height: share.footnotes, ..inner }, &section.footnotes);
-        y += share.footnotes;
-    }
-    if graph_cells > 0 && frame.height > 1 {
-        figures::draw_time_axis(
-            ui,
-            buf,
-            Rect { y: frame.bottom() - 1, height: 1, ..graphs },
-            axis.span,
-            &[],
-        );
+        paint::draw_lines(buf, page.take_wide(share.footnotes), &section.footnotes);
     }
     let below = Rect { y: frame.bottom(), height: area.height - frame.height, ..area };
     panes::draw_unframed(ui, buf, below.inner(Margin::new(1, 0)));
@@ -131,15 +95,6 @@ impl Section {
         };
         let has_focus = ui.app.shows(self.screen);
         Wants { list, footnotes: if has_focus { self.footnotes.len() as u16 } else { 0 }, has_focus }
-    }
-
-    fn draw_title(&self, ui: Ui<'_>, buf: &mut Buffer, heading: Rect, share: Share) {
-        let title = if self.rows == 0 && share.list == 0 { self.one_line(ui) } else { self.title(ui) };
-        paint::draw_title(buf, heading, &title);
-        let binding = ui.app.keys().binding(Action::Show(self.screen));
-        if let Some(key) = binding.and_then(|binding| binding.keys.first()) {
-            ui.zones.borrow_mut().add(heading, Msg::Key(*key));
-        }
     }
 }
 

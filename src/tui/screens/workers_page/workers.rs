@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 
 use super::leases::NO_LOCK;
-use super::{Place, Section, age_note};
+use super::{Section, age_note};
 use crate::model::{
     BudgetState, ClientState, Death, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerEvidence,
     WorkerState,
@@ -13,6 +13,7 @@ use crate::tui::paint::Piece;
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
+use crate::tui::widgets::figures::Picture;
 use crate::tui::widgets::figures::row_graphs::{self, Subject};
 use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::lease::{
@@ -49,15 +50,16 @@ pub(super) fn section(ui: Ui<'_>) -> Section {
     }
 }
 
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Place, empty: (String, Role)) {
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Picture, empty: (String, Role)) {
     let columns = columns(ui, place.texts.width);
     let grid = Grid { list: List::Workers, columns: &columns, rows: ui.app.workers(), empty };
     let graphs = Graphs {
         area: place.graphs,
         draw: &|buf, area, line: &WorkerLine| {
             let bars = row_graphs::of_holder(ui, place.axis, Subject::One(&line.name));
-            row_graphs::draw(ui, buf, area, place.axis, &bars);
+            row_graphs::draw(ui, buf, area, place.axis, bars)
         },
+        may_grow: true,
     };
     let mark = |line: &WorkerLine| ui.app.worker_mark(&line.name);
     let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };

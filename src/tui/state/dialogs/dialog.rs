@@ -74,6 +74,8 @@ pub enum Dialog {
         /// Opened from the list of alerts, so Esc goes back there.
         listed: bool,
     },
+    /// A lesson waits until the class has guessed.
+    Question(Lesson),
     /// Faults or lessons of the demo.
     Menu {
         title: &'static str,
@@ -220,17 +222,25 @@ impl Dialog {
                 Outcome::Stay
             }
             Self::Runbook { alert, .. } => runbook_key(*alert, key, keys),
-            Self::Menu { list, at, .. } => match key {
-                Key::Enter => {
-                    list.get(*at).map_or(Outcome::Close, |c| Outcome::CloseAndSend(c.intent.clone()))
+            Self::Question(_) if matches!(key, Key::Esc | Key::Char('q')) => Outcome::Close,
+            Self::Question(lesson) => Outcome::CloseAndSend(Intent::Lesson(Some(*lesson))),
+            Self::Menu { list, at, .. } => {
+                let place = match key {
+                    Key::Enter => *at,
+                    Key::Char(c) if MENU_KEYS.contains(c) => MENU_KEYS.find(c).unwrap_or_default(),
+                    _ if is(Action::Faults) || is(Action::Lessons) => return Outcome::Close,
+                    _ => return close_on_any_leave(key),
+                };
+                match list.get(place).map(|choice| choice.intent.clone()) {
+                    Some(Intent::Lesson(Some(lesson))) => {
+                        *self = Self::Question(lesson);
+                        Outcome::Stay
+                    }
+                    Some(intent) => Outcome::CloseAndSend(intent),
+                    None if key == Key::Enter => Outcome::Close,
+                    None => Outcome::Unused,
                 }
-                Key::Char(c) if MENU_KEYS.contains(c) => {
-                    let at = MENU_KEYS.find(c).unwrap_or_default();
-                    list.get(at).map_or(Outcome::Unused, |c| Outcome::CloseAndSend(c.intent.clone()))
-                }
-                _ if is(Action::Faults) || is(Action::Lessons) => Outcome::Close,
-                _ => close_on_any_leave(key),
-            },
+            }
         }
     }
 }

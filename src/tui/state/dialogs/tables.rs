@@ -63,7 +63,6 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
                 Some(view) => view.settled_as = Some(queue.clone()),
                 None => drop(app.dialog.take_if(|dialog| matches!(dialog, Dialog::Table(_)))),
             }
-            app.world.log.add_own_action(now, &queue, &format!("profile saved as {path}"));
             notice(app, format!("saved as {path}"), now);
         }
         (TableEvent::Failed { why }, Some(view)) => {

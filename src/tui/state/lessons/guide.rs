@@ -32,6 +32,11 @@ pub(in crate::tui::state) fn on_guide(app: &mut App, guide: Guide, now: Now) {
         return on_injection(app, guide, injection, now);
     }
     app.checklist = None;
+    let place =
+        app.world.queues.iter().position(|queue| guide.lesson.is_some_and(|it| it.queue() == queue.name));
+    if let Some(place) = place.filter(|place| *place != app.current && guide.is_running()) {
+        crate::tui::state::navigation::show_queue(app, place);
+    }
     match &mut app.world.guide {
         Some((old, _)) if old.is_running() && old.lesson == guide.lesson => *old = guide,
         old => {

@@ -2,12 +2,11 @@
 
 use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
+use super::type_list::TypeLine;
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
 use crate::model::{JobRow, JobState, Sample};
-use crate::tui::state::App;
+use crate::tui::state::{App, Screen};
 
-const TIMES: [TypeColumn; 4] =
-    [TypeColumn::WaitP50, TypeColumn::WaitP95, TypeColumn::RunP50, TypeColumn::RunP95];
 /// Only pgwake's own workers report these.
 const REPORTED: [WorkerColumn; 7] = [
     WorkerColumn::ClaimsOk,
@@ -33,8 +32,7 @@ fn heads<C: ColumnName>(all: &[(bool, &[C])]) -> Heads {
 pub(super) fn of_types(app: &App) -> Heads {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Heads::new() };
     let unrecorded = sample.ways.unrecorded;
-    let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.run_ms()).is_some());
-
+    let none = |figure: fn(&TypeLine) -> Option<f64>| app.types.iter().all(|line| figure(line).is_none());
     let never_had = |state| queue.seen_states.has_never_had(sample, state);
     heads(&[
         (never_had(JobState::Running), &[TypeColumn::Running]),
@@ -47,10 +45,18 @@ pub(super) fn of_types(app: &App) -> Heads {
         (is_unrecorded(&sample.counts.running) || app.holds_by_lock(), &[TypeColumn::Running]),
         (unrecorded.failed_jobs || is_unrecorded(&sample.counts.failed), &[TypeColumn::Failed]),
         (unrecorded.scheduled_jobs || is_unrecorded(&sample.counts.scheduled), &[TypeColumn::Scheduled]),
-        (unrecorded.times && !has_times, &TIMES),
-        (!queue.row_history.has_successes, &[TypeColumn::DoneRate]),
+        (unrecorded.times && none(|line| line.times.wait.p50), &[TypeColumn::WaitP50, TypeColumn::WaitP95]),
+        (
+            unrecorded.times && none(|line| line.run_ms().or(line.longest_usual_run_s)),
+            &[TypeColumn::RunP50],
+        ),
+        (unrecorded.times && none(|line| line.times.run.p95), &[TypeColumn::RunP95]),
+        (
+            !queue.row_history.has_successes
+                && (app.screen == Screen::Overview || none(|line| line.least_done)),
+            &[TypeColumn::DoneRate],
+        ),
         (!queue.row_history.has_failures, &[TypeColumn::FailRate]),
-        (!queue.row_history.has_successes && !queue.row_history.has_failures, &[TypeColumn::Trend]),
     ])
 }
 

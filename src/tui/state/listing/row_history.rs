@@ -24,6 +24,8 @@ pub(crate) struct RowHistory {
     /// Attempts per second. Where successes leave no trace, the running jobs take their place.
     pub types: Tracks,
     pub failing: FailingSpans,
+    /// The longest wait in seconds, of a job that was just claimed or that still waits.
+    pub waits: Tracks,
     /// Whether the table has ever shown a success, and a failure.
     pub has_successes: bool,
     pub(super) has_failures: bool,
@@ -35,6 +37,8 @@ pub(in crate::tui::state) struct Look<'a> {
     pub sample: &'a Sample,
     pub roster: &'a Roster,
     pub assessment: &'a Assessment,
+    /// The longest wait of the jobs that were just claimed.
+    pub claimed_after_s: Option<f64>,
 }
 
 impl RowHistory {
@@ -55,6 +59,10 @@ impl RowHistory {
         let lasts_s = Duration::from_millis(look.sample.cost.effective_ms.max(200)).as_secs_f64() * 2.5;
         if let Some(holders) = look.sample.shown_holders().current() {
             self.holders.push(&holder_loads(look, holders), at.as_secs_f64(), lasts_s);
+        }
+        if let Some(oldest_s) = look.sample.vitals.oldest_ready.current() {
+            let wait_s = oldest_s.unwrap_or(0.0).max(look.claimed_after_s.unwrap_or(0.0));
+            self.waits.push(&[row("", wait_s as f32)], at.as_secs_f64(), lasts_s);
         }
         self.clients.push(&client_loads(look.roster), at.as_secs_f64(), lasts_s);
         self.leases.note(look.sample, look.assessment, at.as_secs_f64(), lasts_s);

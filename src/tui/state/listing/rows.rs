@@ -35,7 +35,7 @@ columns!(TypeColumn of TypeLine {
     Ready => fixed("ready", 6, true, 0).by(|t| number(t.jobs[0]? as f64)),
     Oldest => fixed("oldest", 6, true, 0).by(|t| number(t.oldest?)),
     Running => fixed("running", 7, true, 1).by(|t| number(t.jobs[2]? as f64)),
-    DoneRate => fixed("done/s", 6, true, 2).by(|t| number(t.rates?.done?)),
+    DoneRate => fixed("done/s", 6, true, 2).by(|t| number(t.least_done.or(t.rates?.done)?)),
     FailRate => fixed("fail/s", 6, true, 1).by(|t| number(t.rates?.failed)),
     Failed => fixed("failed", 6, true, 1).by(|t| number(t.jobs[3]? as f64)),
     GivenUp => fixed("given up", 8, true, 2).on_demand().by(|t| number(t.given_up? as f64)),
@@ -44,13 +44,11 @@ columns!(TypeColumn of TypeLine {
     Cancelled => fixed("cancelled", 9, true, 3).on_demand().by(|t| number(t.cancelled? as f64)),
     WaitP50 => fixed("wait p50", 8, true, 5).by(|t| number(t.times.wait.p50?)),
     WaitP95 => fixed("wait p95", 8, true, 3).by(|t| number(t.times.wait.p95?)),
-    RunP50 => fixed("run time", 8, true, 5).by(|t| number(t.run_ms()?)),
+    RunP50 => fixed("run time", 8, true, 5).by(|t| number(t.run_ms().or(t.longest_usual_run_s.map(|s| s * 1e3))?)),
     RunP95 => fixed("run p95", 8, true, 3).by(|t| number(t.times.run.p95?)),
     LastDone => fixed("last done", 10, true, 6).on_demand().by(|t| time(t.last_success?)),
     DoneInDay => fixed("done 24h", 8, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.successes? as f64)),
     FailedInDay => fixed("failed 24h", 10, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.deaths? as f64)),
-    // Any text that is cut comes before a longer trend.
-    Trend => growing("last 5 min", 10, 60, 2).fitting(|_| ""),
 });
 
 impl Row for TypeLine {

@@ -174,6 +174,10 @@ pub(super) fn session_lines(app: &App) -> Vec<SessionLine> {
     let vacuum_blockers =
         app.backlog().and_then(|b| b.vacuum_blockers.value()).map_or(&[][..], Vec::as_slice);
     let mut lines = build_tree(sessions, vacuum_blockers);
+    let is_idle_and_own = |line: &SessionLine| {
+        line.only_listens() && line.session().is_some_and(Session::is_listener_of_pgwake)
+    };
+    lines.retain(|line| !is_idle_and_own(line));
     lines.sort_by_key(SessionLine::only_listens);
     lines
 }

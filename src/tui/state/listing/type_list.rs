@@ -37,6 +37,9 @@ pub struct TypeLine {
     pub oldest: Option<f64>,
     pub times: JobTimes,
     pub(crate) rates: Option<TypeRates>,
+    /// Where the table keeps no finished jobs: how many a second pgwake has seen to end, and how long most runs take at most.
+    pub(crate) least_done: Option<f64>,
+    pub(crate) longest_usual_run_s: Option<f64>,
     pub(crate) record: Option<TypeRecord>,
     pub(crate) last_success: Option<DateTime<Utc>>,
     /// Whether it has no open or failed job, and none has ended lately.
@@ -96,8 +99,21 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
             lines[at].record = Some(record.clone());
         }
         let matters_for = if RareJobs::of(sample).is_some() { RARE_TYPE_MATTERS_FOR } else { MATTERS_FOR };
+        let facts = queue.sample.as_ref().and_then(|(_, at)| queue.facts(&app.setup, *at));
+        let (waits, starts) = (queue.seen_waits.by_type(), queue.seen_waits.starts_per_second());
         for line in &mut lines {
             line.rates = TypeRates::of_type(sample, &line.job_type);
+            if line.times.wait.p50.is_none() {
+                line.times.wait = waits.get(line.job_type.as_str()).copied().unwrap_or_default();
+            }
+            if line.run_ms().is_none() {
+                line.longest_usual_run_s = facts.and_then(|facts| facts.usual_run(&line.job_type));
+            }
+            if !queue.row_history.has_successes {
+                let failed = line.rates.map_or(0.0, |rates| rates.failed);
+                line.least_done =
+                    starts.get(line.job_type.as_str()).map(|starts| (starts - failed).max(0.0));
+            }
             let seen = sample.activity.successes.time_of(&line.job_type);
             line.last_success = seen.or(line.record.as_ref().and_then(|record| record.last_success));
             let has_jobs =

@@ -171,7 +171,7 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
             holder: holder.cloned(),
             here: app.world().worker.name() == Some(name),
             title,
-            holds_since: since.or(oldest.and_then(|lease| lease.known_start())),
+            holds_since: since.or(oldest.and_then(|lease| lease.shown_start())),
             is_start_known: since.is_some() || oldest.is_some_and(|lease| lease.is_start_known()),
             last_claim: worker.last_claim,
             is_last_claim_known: worker.is_last_claim_known(),
@@ -209,7 +209,7 @@ fn oldest_leases(sample: &Sample) -> HashMap<&str, &Lease> {
     }
     for lease in sample.shown_leases().value().into_iter().flatten() {
         let oldest = all.entry(lease.holder.as_str()).or_insert(lease);
-        if lease.known_start() < oldest.known_start() {
+        if lease.shown_start() < oldest.shown_start() {
             *oldest = lease;
         }
     }

@@ -41,8 +41,10 @@ pub(in crate::tui) enum Kind {
     /// Of this worker.
     Reconnects(String),
     OwnListener,
-    /// pgwake lost the database, or the server restarted or failed over.
-    Outage,
+    /// For this reason, pgwake lost the database.
+    Outage(String),
+    /// The server restarted or failed over.
+    ServerChange,
     /// For this cause, pgwake couldn't do something, or its drain lost a job.
     Trouble(String),
     MissedWakeUps,
@@ -179,13 +181,15 @@ impl Log {
         &mut self.lines[place]
     }
 
-    /// Like [`Log::add`], but counts it in an earlier entry of its kind, which moves to this time.
+    /// The place of an equal entry from the last five minutes.
+    pub(super) fn find_equal(&self, when: Now, kind: &Kind, queue: Option<&str>) -> Option<usize> {
+        let is_same = |line: &Line| line.kind == *kind && line.queue.as_deref() == queue;
+        self.lines.iter().rposition(|line| is_same(line) && line.is_near(when, RETURNS_WITHIN))
+    }
+
+    /// Like [`Log::add`], but counts it in an equal entry, which moves to this time.
     pub(super) fn repeat(&mut self, when: Now, kind: Kind, tone: Tone, queue: Option<&str>) -> &mut Line {
-        let is_same = |line: &Line| {
-            let is_recent = kind != Kind::Outage || line.is_near(when, RETURNS_WITHIN);
-            line.kind == kind && line.queue.as_deref() == queue && is_recent
-        };
-        let earlier = self.lines.iter().rposition(is_same).and_then(|place| self.lines.remove(place));
+        let earlier = self.find_equal(when, &kind, queue).and_then(|place| self.lines.remove(place));
         let line = self.add(when, kind, tone, queue);
         if let Some(earlier) = earlier {
             (line.seq, line.times, line.jobs) = (earlier.seq, earlier.times + 1, earlier.jobs);
@@ -193,12 +197,18 @@ impl Log {
         line
     }
 
-    pub(super) fn line_mut(&mut self, seq: u64) -> Option<&mut Line> {
-        self.lines.iter_mut().rfind(|line| line.seq == seq)
+    /// Takes the last time out of a folded entry. `earlier` is that entry as it was before.
+    pub(super) fn unfold(&mut self, earlier: Line) {
+        if let Some(line) = self.line_mut(earlier.seq) {
+            line.times = 1;
+        }
+        let place = self.lines.partition_point(|line| line.at <= earlier.at);
+        self.lines.insert(place, Line { seq: self.next, ..earlier });
+        self.next += 1;
     }
 
-    pub(in crate::tui::state) fn add_own_action(&mut self, now: Now, queue: &str, text: &str) {
-        self.add(now, Kind::OwnAction, Tone::Action, Some(queue)).say(text);
+    pub(super) fn line_mut(&mut self, seq: u64) -> Option<&mut Line> {
+        self.lines.iter_mut().rfind(|line| line.seq == seq)
     }
 
     /// The text is its own cause.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::events::{Kind, Log, Tone, moment};
 use crate::export::happenings::{describe_audited, describe_pause, of_last_hour, paused_jobs};
-use crate::model::{Audited, Holder, LastHour, Now, Pause, Sample};
+use crate::model::{Audited, Holder, LastHour, Now, Pause, RosterChange, Sample};
 use crate::tui::state::{App, World};
 
 /// An entry in this person's name is the echo of an action here if it arrives within this time.
@@ -34,6 +34,15 @@ pub(in crate::tui::state) fn log_changes(
 ) {
     let events = world.queue_or_insert(&sample.queue).roster().events.clone();
     for event in of_last_hour(events, sample.taken_at) {
+        if event.change == RosterChange::TakenOver {
+            let clients = world.queue_or_insert(&sample.queue).roster().clients.clone();
+            let mut names = vec![event.worker.as_str()];
+            names.extend(
+                clients.iter().filter(|it| it.holder.as_ref() == Some(&event.worker)).map(|it| it.name()),
+            );
+            world.log.add_takeover(moment(event.at, sample.taken_at, now), &sample.queue, &names);
+            continue;
+        }
         // A drain has entries of its own.
         if !world.drain_names.contains(&event.worker) {
             let when = moment(event.at, sample.taken_at, now);

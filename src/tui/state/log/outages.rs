@@ -1,7 +1,7 @@
 //! One entry for each time that pgwake lost the database, and one for the reconnects of its own listener.
 
 use super::events::{Kind, Log, TOGETHER, Tone};
-use super::unfinished::Loss;
+use super::unfinished::{EndedOutage, Loss};
 use crate::model::{Link, Listen, Now};
 use crate::text::age;
 
@@ -27,7 +27,10 @@ impl Log {
                 if let Some(listener) = self.outages.listener.take() {
                     self.lines.retain(|line| line.seq != listener.entry || line.times > 1);
                 }
-                let line = self.repeat(now, Kind::Outage, Tone::Bad, None);
+                let kind = Kind::Outage(why.to_string());
+                self.outages.folded =
+                    self.find_equal(now, &kind, None).map(|place| self.lines[place].clone());
+                let line = self.repeat(now, kind, Tone::Bad, None);
                 let entry = line.say(format!("pgwake can't reach the database: {why}")).seq;
                 self.outages.database = Some(Loss { entry, since: now, why: why.clone() });
             }
@@ -36,19 +39,26 @@ impl Log {
 
     fn end_outage(&mut self, now: Now) {
         let Some(loss) = self.outages.database.take() else { return };
-        self.outages.last = Some((loss.entry, now));
+        let text = format!("pgwake lost the database for {}: {}", loss.lasted(now), loss.why);
         if let Some(line) = self.line_mut(loss.entry) {
-            line.say(format!("pgwake lost the database for {}: {}", loss.lasted(now), loss.why)).tone =
-                Tone::Back;
+            line.say(&text).tone = Tone::Back;
         }
+        self.outages.last = Some(EndedOutage { entry: loss.entry, ended: now, text });
     }
 
     /// A restart or a fail-over belongs to the outage that has just ended.
     pub(in crate::tui::state) fn add_server_change(&mut self, text: &str, now: Now) {
-        let outage = self.outages.last.take().filter(|(_, ended)| now.mono <= ended.mono + TOGETHER);
-        match outage.and_then(|(entry, _)| self.line_mut(entry)) {
-            Some(line) => line.text.insert_str(0, &format!("{text}, and ")),
-            None => _ = self.add(now, Kind::Outage, Tone::Back, None).say(text),
+        let Some(outage) = self.outages.last.take().filter(|it| now.mono <= it.ended.mono + TOGETHER)
+        else {
+            self.add(now, Kind::ServerChange, Tone::Back, None).say(text);
+            return;
+        };
+        // The outages before it had no such cause.
+        if let Some(earlier) = self.outages.folded.take() {
+            self.unfold(earlier);
+        }
+        if let Some(line) = self.line_mut(outage.entry) {
+            line.say(format!("{text}, and {}", outage.text)).kind = Kind::ServerChange;
         }
     }
 

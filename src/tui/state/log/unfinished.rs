@@ -38,9 +38,17 @@ pub(super) struct Part {
 pub(super) struct Outages {
     pub database: Option<Loss>,
     pub listener: Option<Loss>,
-    /// The entry of the last outage, and when that ended.
-    pub last: Option<(u64, Now)>,
+    pub last: Option<EndedOutage>,
+    /// The entry into which the last outage was folded, as it was before.
+    pub folded: Option<super::events::Line>,
     pub role: Option<Role>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct EndedOutage {
+    pub entry: u64,
+    pub ended: Now,
+    pub text: String,
 }
 
 #[derive(Clone, Debug)]

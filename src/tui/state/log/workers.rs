@@ -8,6 +8,9 @@ use super::events::{Kind, Line, Log, RETURNS_WITHIN, TOGETHER, Tone, moment};
 use crate::export::happenings::describe_workers;
 use crate::export::reconnect_text;
 use crate::model::{Now, Reconnected, RosterChange};
+use crate::text::age;
+
+const LEASES_LAST: Duration = Duration::from_hours(1);
 
 impl Log {
     /// Workers that do the same at about the same time share an entry. A worker that keeps doing it is only in the newest.
@@ -29,6 +32,29 @@ impl Log {
         let text = describe_workers(change, &names);
         let tone = if change == RosterChange::Died { Tone::Warn } else { Tone::Info };
         self.add(when, Kind::Workers(change, names), tone, Some(queue)).say(text);
+    }
+
+    /// It goes into the entry in which that worker has left, under any of its `names`. The first is that on its leases.
+    pub(super) fn add_takeover(&mut self, when: Now, queue: &str, names: &[&str]) {
+        for line in self.lines.iter_mut().rev().filter(|line| line.queue.as_deref() == Some(queue)) {
+            let Kind::Workers(change, told) = &line.kind else { continue };
+            let is_departure = !matches!(
+                change,
+                RosterChange::Started | RosterChange::SessionBegan | RosterChange::TakenOver
+            );
+            // Leases without a holder are those of whoever left last.
+            let is_meant = names[0].is_empty() || told.iter().any(|name| names.contains(&name.as_str()));
+            if is_departure && is_meant && line.is_near(when, LEASES_LAST) {
+                let whose = if told.len() == 1 { "its" } else { "their" };
+                let after = age((when.wall - line.wall).as_seconds_f64().round());
+                line.say(format!(
+                    "{}, and {whose} jobs were taken over {after} later",
+                    describe_workers(*change, told)
+                ));
+                return;
+            }
+        }
+        self.add_worker(when, queue, RosterChange::TakenOver, names[0]);
     }
 
     /// It replaces the end and the start of the session.

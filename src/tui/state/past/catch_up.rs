@@ -23,6 +23,10 @@ impl App {
         problems::refresh(self, now);
     }
 
+    pub(in crate::tui) fn has_history(&self) -> bool {
+        self.world.log.newest().any(|line| line.kind == Kind::History)
+    }
+
     /// The samples of a history end here. Only the verdicts of these queues go on.
     pub(crate) fn end_history(&mut self, fresh: &HashSet<String>) {
         self.world.end_history(fresh);

@@ -7,6 +7,7 @@ use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
 use super::axis::Axis;
+use super::notify_queue;
 use super::texts::rare_jobs;
 use crate::diagnosis::Level;
 use crate::diagnosis::series::{Column, Curve};
@@ -46,6 +47,27 @@ fn round_time(top_s: f64) -> String {
 fn knows_claim_success(ui: Ui<'_>) -> bool {
     let Some(sample) = ui.app.sample() else { return false };
     sample.vitals.claim_success.value().or(sample.clients.claim_success.value()).is_some()
+}
+
+/// Whether the graph of the claims is more than a flat 100 %.
+pub(super) fn do_claims_vary(ui: Ui<'_>) -> bool {
+    let shares = Axis::new(ui, notify_queue::COLUMNS).read(ui, Curve::ClaimSuccess);
+    let has_dip = shares.iter().filter_map(|column| column.value).any(|share| share < 0.995);
+    has_dip || !knows_claim_success(ui)
+}
+
+/// Says where the past could have come from, if it's blank and there's room.
+pub(super) fn mention_history(ui: Ui<'_>, buf: &mut Buffer, line: Rect, axis: Axis) {
+    const TEXTS: [&str; 2] =
+        ["nobody watched; pgwake metrics keeps a history", "pgwake metrics keeps a history"];
+    if ui.app.sample().is_none() || ui.app.playing().is_some() || ui.app.has_history() {
+        return;
+    }
+    let blank = axis.read(ui, Curve::Done).iter().take_while(|column| column.value.is_none()).count();
+    let is_all_blank = blank >= line.width.into();
+    if let Some(text) = TEXTS.into_iter().find(|text| text.len() < blank).filter(|_| !is_all_blank) {
+        paint::draw_text(buf, line.x, line.y, line.width, text, ui.style(Role::Dim));
+    }
 }
 
 /// Draws the graph of a figure. Notes the columns that come from the table's past. Returns the top of its scale.

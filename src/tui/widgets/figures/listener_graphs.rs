@@ -1,4 +1,4 @@
-//! The graph of the wake-ups, and the line of a listener.
+//! The graphs of the Wake-ups screen, and the line of a listener.
 
 use chrono::{DateTime, Utc};
 use ratatui::buffer::Buffer;
@@ -8,12 +8,34 @@ use ratatui::style::Modifier;
 use super::axis::Axis;
 use super::graphs::dim;
 use crate::diagnosis::series::Curve;
+use crate::text::{count, millis};
 use crate::tui::widgets::chart::{Bar, draw_bars, scale};
 use crate::tui::{Role, Ui, paint};
 
-pub(in crate::tui) fn draw_wake_ups(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) {
-    let values = Vec::from_iter(axis.read(ui, Curve::WakeUps).iter().map(|column| column.value));
-    let top = scale(&values);
+/// Returns the top of its scale.
+pub(in crate::tui) fn draw_rate(
+    ui: Ui<'_>,
+    buf: &mut Buffer,
+    area: Rect,
+    axis: Axis,
+    curve: Curve,
+) -> Option<String> {
+    let values = Vec::from_iter(axis.read(ui, curve).iter().map(|column| column.value));
+    draw_values(ui, buf, area, &values).map(|top| format!("{}/s", count(top as u64)))
+}
+
+/// The longest wait of each moment. Returns the top of its scale.
+pub(in crate::tui) fn draw_waits(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) -> Option<String> {
+    let watched = ui.app.queue()?.row_history.waits.total.read(axis.columns());
+    let mut waits_ms = Vec::new();
+    for (load, oldest) in watched.iter().zip(axis.read(ui, Curve::OldestReady)) {
+        waits_ms.push(load.map(|load| f64::from(load.usual)).or(oldest.value).map(|seconds| seconds * 1e3));
+    }
+    draw_values(ui, buf, area, &waits_ms).map(|top| millis(Some(top)))
+}
+
+fn draw_values(ui: Ui<'_>, buf: &mut Buffer, area: Rect, values: &[Option<f64>]) -> Option<f64> {
+    let top = scale(values);
     let bar = |value: f64| {
         let style = if value > 0.0 { dim(ui, Role::Spark) } else { ui.style(Role::Border) };
         Bar { share: value / top, failed: 0.0, style }
@@ -24,6 +46,7 @@ pub(in crate::tui) fn draw_wake_ups(ui: Ui<'_>, buf: &mut Buffer, area: Rect, ax
         &Vec::from_iter(values.iter().map(|value| value.map(bar))),
         ui.style(Role::Failed),
     );
+    values.iter().any(Option::is_some).then_some(top)
 }
 
 /// A line for the time in which it was connected, with a stroke for each reconnect.

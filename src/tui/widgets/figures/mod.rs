@@ -20,7 +20,7 @@ use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen, Tile};
 use crate::tui::{Role, Ui, paint};
 pub(in crate::tui) use axis::Axis;
-pub(in crate::tui) use heights::Heights;
+pub(in crate::tui) use heights::{Heights, Shapes};
 pub(in crate::tui) use marks::draw as draw_marks;
 use texts::Texts;
 pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
@@ -68,7 +68,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
         }
         let height = heights.of(tile);
         let line = Rect { y, height: 1, ..text };
-        draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile, heights.has_notify_queue));
+        draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile, heights.notify_queue > 0));
         let top = graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
         if tile != Tile::Reconnects {
             lock_band::draw(
@@ -99,7 +99,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
             paint::select(ui, buf, line);
         }
         y += height;
-        if tile == Tile::Queue && heights.has_notify_queue {
+        if tile == Tile::Queue && heights.notify_queue > 0 {
             let rule = u16::from(heights.has_rules);
             y += rule;
             draw_texts(
@@ -109,21 +109,23 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: He
                 notify_queue::NAME,
                 &texts::notify_queue(ui),
             );
-            let top = notify_queue::draw_graph(ui, buf, Rect { y, height: 1, ..plot }, axis);
+            let top =
+                notify_queue::draw_graph(ui, buf, Rect { y, height: heights.notify_queue, ..plot }, axis);
             if heights.has_rules {
                 paint::draw_rule(buf, Rect { y: y - rule, height: 1, ..area }, ui.style(border));
                 draw_scale(ui, buf, Rect { y: y - rule, height: 1, ..plot }, &top);
             }
-            y += 1;
+            y += heights.notify_queue;
         }
     }
+    graphs::mention_history(ui, buf, Rect { height: 1, ..plot }, axis);
     time_axis::draw(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..plot }, axis.span, &is_rebuilt);
     let below = |part: Rect| Rect { y, height: lines_below, ..part };
     Some(Picture { texts: below(text), graphs: below(plot), axis })
 }
 
 /// Writes the top of a graph's scale into the rule above it.
-fn draw_scale(ui: Ui<'_>, buf: &mut Buffer, rule: Rect, top: &str) {
+pub(in crate::tui) fn draw_scale(ui: Ui<'_>, buf: &mut Buffer, rule: Rect, top: &str) {
     if width(top) < rule.width.into() {
         let label = Rect { x: rule.x - 1, width: width(top) as u16 + 2, ..rule };
         paint::clear(buf, label);

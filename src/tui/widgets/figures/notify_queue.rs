@@ -12,16 +12,16 @@ use crate::tui::{Role, Ui};
 pub(super) const NAME: &str = "Notify queue";
 const SHOWN_FROM: f64 = 0.01;
 /// Each column has the largest share of its time, so their number hardly matters.
-const COLUMNS: u16 = 60;
+pub(super) const COLUMNS: u16 = 60;
 
 /// Whether it has been in use at any time on the axis.
-pub(in crate::tui) fn has_row(ui: Ui<'_>) -> bool {
+pub(super) fn has_row(ui: Ui<'_>) -> bool {
     let columns = Axis::new(ui, COLUMNS).read(ui, Curve::NotifyQueue);
     columns.iter().any(|column| column.value > Some(SHOWN_FROM))
 }
 
 /// Returns the top of its scale, which goes at least up to the limit.
-pub(super) fn draw_graph(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) -> String {
+pub(in crate::tui) fn draw_graph(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis) -> String {
     let columns = axis.read(ui, Curve::NotifyQueue);
     let percents = Vec::from_iter(columns.iter().map(|column| Some(column.value? * 100.0)));
     let top = scale(&percents).max(ui.app.setup().thresholds.queue_usage_warn * 100.0).clamp(1.0, 100.0);

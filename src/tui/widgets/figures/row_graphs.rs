@@ -9,6 +9,7 @@ use super::graphs::{alert_style, dim};
 use super::lock_band;
 use crate::diagnosis::Level;
 use crate::model::{Rebuilt, Stretch, TypeStretch};
+use crate::text::rate;
 use crate::tui::state::{Columns, HeldThen, Load, QueueState, Track, Tracks};
 use crate::tui::widgets::chart::{Bar, draw_bars};
 use crate::tui::{Role, Ui};
@@ -34,14 +35,33 @@ impl Subject<'_> {
 
 type Loads = Vec<Option<Load>>;
 
-pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, bars: &[Option<Bar>]) {
-    draw_bars(buf, area, bars, ui.style(Role::Failed));
+#[derive(Default)]
+pub(in crate::tui) struct RowGraph {
+    bars: Vec<Option<Bar>>,
+    /// The top of its scale.
+    top: String,
+}
+
+/// Returns the top of the scale. A single line is red where most attempts failed, and a higher graph has the failures on top.
+pub(in crate::tui) fn draw(
+    ui: Ui<'_>,
+    buf: &mut Buffer,
+    area: Rect,
+    axis: Axis,
+    graph: RowGraph,
+) -> Option<String> {
+    let RowGraph { mut bars, top } = graph;
+    for bar in bars.iter_mut().flatten().filter(|_| area.height == 1) {
+        bar.failed = (bar.failed > 0.5).into();
+    }
+    draw_bars(buf, area, &bars, ui.style(Role::Failed));
     lock_band::draw(ui, buf, area, axis, None);
+    (bars.iter().flatten().any(|bar| bar.share > 0.0) && !top.is_empty()).then_some(top)
 }
 
 /// The jobs that it held, in the alert's colour while one was stuck.
-pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
-    let Some(queue) = ui.app.queue() else { return Vec::new() };
+pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> RowGraph {
+    let Some(queue) = ui.app.queue() else { return RowGraph::default() };
     let is_client = matches!(subject, Subject::One(name) if ui.app.worker_named(name).is_some_and(|line| line.is_only_client));
     let tracks = if is_client { &queue.row_history.clients } else { &queue.row_history.holders };
     let loads = watched(tracks, axis.columns(), subject);
@@ -56,7 +76,7 @@ pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) ->
             .unwrap_or_else(|| style_of(ui, jobs.unwrap_or(0.0), Role::Spark));
         bars.push(jobs.map(|jobs| Bar { share: f64::from(jobs / top), failed: 0.0, style }));
     }
-    bars
+    RowGraph { bars, top: if is_client { "claims".to_owned() } else { format!("{top:.0} held") } }
 }
 
 fn stuck_style(ui: Ui<'_>, axis: Axis, column: u16, level: Option<Level>) -> Option<Style> {
@@ -68,9 +88,9 @@ fn running(watched: Option<Load>, then: HeldThen) -> Option<f32> {
     watched.map(|load| load.usual).or((then.leases > 0).then_some(then.leases as f32))
 }
 
-/// Its attempts, red where most of them failed. Where successes leave no trace, its running jobs take their place.
-pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
-    let Some(queue) = ui.app.queue() else { return Vec::new() };
+/// Its attempts, with the failures in red. Where successes leave no trace, its running jobs take their place.
+pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> RowGraph {
+    let Some(queue) = ui.app.queue() else { return RowGraph::default() };
     let has_successes = queue.row_history.has_successes;
     let loads = loads_of_type(queue, axis.columns(), subject);
     let height = |load: &Load| if has_successes { load.usual + load.bad } else { load.usual };
@@ -82,12 +102,12 @@ pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> V
     let most_failures = loads.iter().flatten().map(|load| load.bad).fold(f32::MIN_POSITIVE, f32::max);
     let bar = |load: Load| {
         let mut share = height(&load) / top;
-        let is_failing = load.bad > if has_successes { load.usual } else { 0.0 };
-        if is_failing && !has_successes {
-            share = share.max(load.bad / most_failures);
+        let mut failed = load.bad / (load.usual + load.bad).max(f32::MIN_POSITIVE);
+        if load.bad > 0.0 && !has_successes {
+            (share, failed) = (share.max(load.bad / most_failures), 1.0);
         }
         let style = style_of(ui, share, if has_successes { Role::Done } else { Role::Spark });
-        Bar { share: share.into(), failed: is_failing.into(), style }
+        Bar { share: share.into(), failed: failed.into(), style }
     };
     let mut bars = Vec::from_iter(loads.into_iter().map(|load| load.map(bar)));
     if !has_successes && matches!(subject, Subject::One(name) if ui.app.type_mark(name).is_some()) {
@@ -98,7 +118,7 @@ pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> V
             }
         }
     }
-    bars
+    RowGraph { bars, top: if has_successes { rate(top.into()) } else { format!("{top:.0} running") } }
 }
 
 /// A zero is a faint line.

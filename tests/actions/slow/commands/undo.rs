@@ -166,6 +166,57 @@ async fn batches_grow_and_a_cut_in_a_large_one_loses_no_job() {
     assert_eq!(scene.failed().await, "");
 }
 
+const ALL_ROWS: &str = "select md5(string_agg(j::text, '' order by id)) from pgwake.jobs j";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_killed_postponement_can_be_undone() {
+    let scene = Scene::with_jobs(250).await;
+    let before = ask(&scene.client, ALL_ROWS).await;
+    let hold_the_second_batch = "
+        create table public.gate ();
+        create function public.hold() returns trigger language plpgsql as
+          'begin while not exists (select from public.gate) loop perform pg_sleep(0.05); end loop; return null; end';
+        create trigger hold after update on pgwake.jobs for each row when (new.id = 150) execute function public.hold()";
+    run(&scene.client, hold_the_second_batch).await;
+    let args =
+        ["job", "postpone", "--queue", "jobs", "--all", "--by", "1h", "--yes", "-d", scene.db.conninfo()];
+    let mut screen = Screen::start(&args, &scene.env(), (80, 24));
+    scene.wait_for_sessions(1, "wait_event = 'PgSleep'").await;
+    Command::new("kill").args(["-KILL", &screen.pid().to_string()]).status().unwrap();
+    screen.end();
+    run(&scene.client, "insert into public.gate default values").await;
+    scene.wait_for_sessions(0, "application_name like '%/operator'").await;
+
+    assert_eq!(number(&scene.client, "select count(*) from pgwake.jobs where run_at > now()").await, 100);
+    assert_eq!(scene.undo_first("--yes").code, 0);
+    assert_eq!(ask(&scene.client, ALL_ROWS).await, before);
+}
+
+#[tokio::test]
+async fn a_postponement_that_is_cut_in_a_large_batch_can_be_undone() {
+    let scene = Scene::with_jobs(6_000).await;
+    let before = ask(&scene.client, ALL_ROWS).await;
+    let cut = "
+        create function public.cut() returns trigger language plpgsql as
+          'begin perform pg_terminate_backend(pg_backend_pid()); return null; end';
+        create trigger cut after update on pgwake.jobs for each row when (new.id = 5900) execute function public.cut()";
+    run(&scene.client, cut).await;
+    assert_eq!(scene.job("postpone --queue jobs --all --over 2h --yes").code, 1);
+    assert_ne!(ask(&scene.client, ALL_ROWS).await, before);
+    assert_eq!(scene.undo_first("--yes").code, 0);
+    assert_eq!(ask(&scene.client, ALL_ROWS).await, before);
+}
+
+#[tokio::test]
+async fn an_undo_leaves_a_postponed_job_that_somebody_has_moved_since() {
+    let scene = Scene::with_jobs(3).await;
+    assert_eq!(scene.job("postpone --queue jobs --all --by 1h --yes").code, 0);
+    run(&scene.client, "update pgwake.jobs set run_at = now() + '5 h' where id = 2").await;
+    assert!(scene.undo_first("--yes").out.contains("2 jobs restored"));
+    let later = "select string_agg(id::text, ' ') from pgwake.jobs where run_at > now()";
+    assert_eq!(ask(&scene.client, later).await.as_deref(), Some("2"));
+}
+
 #[tokio::test]
 async fn a_batch_with_long_errors_gets_several_lines_and_comes_back_whole() {
     let scene = Scene::with_jobs(10).await;
