@@ -31,6 +31,8 @@ const MINUTE_S: f64 = 60.0;
 /// A look that doubts a trend goes on for longer than this.
 const FIRST_SAMPLES_S: f64 = 5.0;
 const FEWEST_DONE: f64 = 5.0;
+/// Between two samples.
+const MANY_PUT_OFF: u64 = 100;
 
 struct Done {
     jobs: f64,
@@ -119,6 +121,13 @@ pub(super) struct Shrinking {
     counts: VecDeque<Count>,
     peak: Option<Peak>,
     last_departure: Option<DateTime<Utc>>,
+    last_waiting: Option<Waiting>,
+}
+
+#[derive(Clone, Copy)]
+struct Waiting {
+    ready: u64,
+    scheduled: u64,
 }
 
 impl Shrinking {
@@ -163,6 +172,9 @@ impl Shrinking {
         ends: &Sums,
         most_done: Option<f64>,
     ) -> Option<f64> {
+        if self.were_many_put_off(sample) {
+            self.forget_counts();
+        }
         let backlog = Backlog {
             at: sample.taken_at,
             ready: sample.counts.ready.exact_value().copied(),
@@ -172,6 +184,17 @@ impl Shrinking {
             most_done,
         };
         self.add(&backlog, |has_seen_them_go| done_in_turn(sample, front, ends, has_seen_them_go))
+    }
+
+    /// Nothing may limit the rate then, because the ids can't be balanced against so many scheduled jobs.
+    fn were_many_put_off(&mut self, sample: &Sample) -> bool {
+        let counts = sample.counts.ready.current().zip(sample.counts.scheduled.current());
+        let now = counts.map(|(ready, scheduled)| Waiting { ready: *ready, scheduled: *scheduled });
+        let Some((before, now)) = std::mem::replace(&mut self.last_waiting, now).zip(now) else {
+            return false;
+        };
+        let fewer = before.ready.saturating_sub(now.ready);
+        fewer.min(now.scheduled.saturating_sub(before.scheduled)) >= MANY_PUT_OFF
     }
 
     /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
@@ -368,6 +391,22 @@ mod tests {
         // Every 20 s, 1,000 jobs arrive and 200 get done.
         let waves = (0..200).map(|second| 1_000 * (1 + second / 20) - 10 * second);
         assert_eq!(rate_after(waves), None);
+    }
+
+    #[test]
+    fn postponed_jobs_are_no_pace() {
+        let mut shrinking = Shrinking::default();
+        let mut rate = None;
+        for second in 0..150 {
+            let now = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            let postponed = if second < 120 { 0 } else { 10_000 };
+            let mut sample = Sample { taken_at: now, ..Sample::default() };
+            sample.counts.ready = Reading::exact(15_000 - postponed - 4 * second as u64, now);
+            sample.counts.scheduled = Reading::exact(postponed, now);
+            let front = Front { has_any_left: true, is_overtaken: false, due: Some(now) };
+            rate = shrinking.update(&sample, &front, &Sums::default(), None);
+        }
+        assert_eq!(rate, Some(4.0));
     }
 
     #[test]

@@ -166,6 +166,7 @@ impl<'a> Incident<'a> {
         for row in rows {
             match all.iter_mut().find(|incident| incident.has(row)) {
                 Some(incident) if incident.row.summary.title == row.summary.title => {}
+                Some(incident) if incident.others.contains(&row.summary.title.as_str()) => {}
                 Some(incident) => incident.others.push(&row.summary.title),
                 None => all.push(Self { row, others: Vec::new() }),
             }

@@ -35,6 +35,8 @@ const LOCKED: std::ops::Range<u64> = 76..120;
 const KILLED: u64 = 148;
 const RELEASE: u64 = 192;
 const DRAIN: u64 = 203;
+/// The workers come back, and the dashboard's worker stops.
+const BACK: u64 = 221;
 /// A question is open for this many seconds.
 const ASKED: u64 = 7;
 /// The seconds of the incident that show only in the graphs. They are kept without leases and job types, and with fewer samples.
@@ -179,8 +181,7 @@ async fn watch(name: &str, mut stage: Stage, length: u64, mut happens: impl Asyn
         happens(&mut stage, second).await;
         keyboard.write_all(std::mem::take(&mut stage.keys).as_bytes()).unwrap();
     }
-    // A question would come before the end of its worker.
-    child.kill().unwrap();
+    keyboard.write_all(b"q").unwrap();
     child.wait().unwrap();
 }
 
@@ -264,6 +265,7 @@ async fn incident() {
     for name in ["mail-worker-3", "mail-worker-4"] {
         stage.worker(name, "2m");
     }
+    stage.client.batch_execute("delete from pgwake.jobs").await.unwrap();
     let report = connect(&format!("{} application_name=nightly-report", stage.conninfo())).await;
     watch("incident", stage, INCIDENT, async |stage, second| {
         if !LOCKED.contains(&second) {
@@ -302,6 +304,11 @@ async fn incident() {
             stage.keys = "w".to_owned();
         } else if second == DRAIN + ASKED {
             stage.keys = "\r".to_owned();
+        } else if second == BACK {
+            stage.worker("mail-worker-3", "2m");
+            stage.worker("mail-worker-4", "2m");
+        } else if second == BACK + 3 {
+            stage.keys = "w".to_owned();
         }
     })
     .await;
@@ -348,8 +355,8 @@ async fn record_the_tour() {
 fn read(name: &str) -> Vec<Stamped> {
     let text = fs::read_to_string(raw().join(name).with_extension("jsonl")).unwrap();
     let host = String::from_utf8(Command::new("hostname").output().unwrap().stdout).unwrap();
-    let recording =
-        recording::read(Cursor::new(text.replace(host.trim(), "app-1").replace("root@", "ada@"))).unwrap();
+    let text = text.replace(&format!("root@{}", host.trim()), "ada@app-1");
+    let recording = recording::read(Cursor::new(text)).unwrap();
     assert_eq!(recording.broken, None);
     let mut events = recording.events;
     if name == "calm" {

@@ -43,7 +43,7 @@ fn what_pgwake_does_by_itself_has_no_entry() {
     }
     assert_eq!(story(&app), [""; 0]);
     send(&mut app, 7.0, Message::Wake(Wake::new("pgwake_work", 1)));
-    for second in [8.0, 500.0] {
+    for second in [8.0, 200.0] {
         let (queue, reason) = ("jobs".into(), ScanReason::Fallback);
         send(&mut app, second, Message::Worker(WorkerEvent::Drained { queue, reason, jobs: 2 }));
     }
@@ -149,6 +149,18 @@ fn an_outage_is_one_entry_and_so_is_a_cut_listener() {
             "pgwake listens again after 2.0s: 57P01 terminating connection"
         ]
     );
+}
+
+#[test]
+fn only_equal_outages_within_five_minutes_share_an_entry() {
+    let mut app = connected(setup());
+    for (second, code) in [(10.0, "57P01"), (100.0, "57P01"), (200.0, "08006"), (900.0, "08006")] {
+        send(&mut app, second, Message::Link(Link::Down(ErrorDetails::new(Some(code), "lost"))));
+        send(&mut app, second + 5.0, Message::Link(Link::Up(Box::new(server()))));
+    }
+    let [twice, other, later] = story(&app)[..] else { panic!("{:?}", story(&app)) };
+    assert!(twice.contains("57P01") && twice.ends_with("(2 times)"), "{twice}");
+    assert!(other == later && other.ends_with("08006 lost"), "{other}, {later}");
 }
 
 #[test]

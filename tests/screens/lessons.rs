@@ -122,10 +122,9 @@ fn the_question_is_on_top_the_conclusion_follows_the_steps_and_one_key_goes_on()
         let places = [lesson.question(), "│▶", &lesson.title()[1..], "N next lesson"]
             .map(|text| shown.iter().position(|row| row.contains(text)));
         assert!(places[0].is_some() && places.is_sorted(), "{shown:#?}");
-        assert_eq!(
-            played.press(Key::Char('N')),
-            [Intent::Lesson(Some(Lesson::ALL[(at + 1) % Lesson::ALL.len()]))]
-        );
+        let next = Lesson::ALL[(at + 1) % Lesson::ALL.len()];
+        assert_eq!(played.press(Key::Char('N')), [], "the class guesses first");
+        assert_eq!(played.press(Key::Enter), [Intent::Lesson(Some(next))]);
     }
 }
 

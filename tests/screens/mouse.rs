@@ -39,7 +39,12 @@ fn a_click_selects_the_row_it_is_on_in_every_list() {
         }
         let (rows, zones) = drawn(&app);
         let next = app.table(app.list()).selection.row() + 1;
-        let below = cursor(&rows) as u16 + 1;
+        // A row with a graph may have several lines, and a rule below.
+        let is_next =
+            |y: &u16| matches!(zones.click(10, *y), Some(Msg::Row { row, .. }) if row + 1 != next);
+        let below = (cursor(&rows) as u16 + 1..36)
+            .find(is_next)
+            .unwrap_or_else(|| panic!("screen {screen}: no next row"));
         let msg = zones.click(10, below).unwrap_or_else(|| panic!("screen {screen}: nothing to click"));
         assert!(matches!(msg, Msg::Row { row, .. } if row == next), "screen {screen}: {msg:?}");
         update(&mut app, msg, end());

@@ -125,7 +125,7 @@ fn a_cause_shows_its_whole_error_at_every_width() {
 #[test]
 fn a_tall_terminal_keeps_the_figures_below_a_list() {
     let mut app = busy();
-    keys(&mut app, "2");
-    assert_shows(&app, (200, 60), &["╭ Jobs by type", "╭ Job type", "Oldest ready"]);
+    keys(&mut app, "7");
+    assert_shows(&app, (200, 60), &["╭ Events", "Oldest ready"]);
     assert!(!text(&app, WIDE).contains("Oldest ready"));
 }

@@ -458,7 +458,9 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     assert_eq!(keys(&mut app, "v"), [ask(true)]);
     press(&mut app, Key::Esc);
     let ids = Vec::from_iter(app.jobs().iter().map(|job| job.id.clone()));
-    assert_eq!(keys(&mut app, "v"), [Intent::Payloads { queue: "jobs".into(), ids }], "in the list");
+    let asked = keys(&mut app, "v");
+    assert!(matches!(asked[0], Intent::Common { .. }), "{asked:?}");
+    assert_eq!(asked[1..], [Intent::Payloads { queue: "jobs".into(), ids }], "in the list");
     assert_eq!(keys(&mut app, "v"), []);
     press(&mut app, Key::Esc);
     assert!(app.jobs_view().is_none());
@@ -632,7 +634,8 @@ fn a_lesson_opens_its_screen_and_its_box_stays_until_it_is_closed() {
     let mut app = connected(demo);
     press(&mut app, Key::Char('L'));
     let lesson = Some(Lesson::Folding);
-    assert_eq!(press(&mut app, Key::Char('2')), [Intent::Lesson(lesson)]);
+    assert_eq!(press(&mut app, Key::Char('2')), [], "the class guesses first");
+    assert_eq!(press(&mut app, Key::Enter), [Intent::Lesson(lesson)]);
     let expected = Expected { text: "one wake-up".into(), outcome: None };
     let mut guide = Guide { title: "folding".into(), expected: vec![expected], lesson, ..Guide::default() };
     send(&mut app, 1.0, Message::Guide(guide.clone()));

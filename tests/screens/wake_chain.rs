@@ -193,11 +193,9 @@ fn a_poll_that_never_comes_is_another_problem() {
 
 #[test]
 fn the_screen_shows_the_missing_link_or_the_time_to_the_claim() {
-    for (phase, text) in [
-        (Phase::Prompt, "commit → wake-up → claim within 1.0s"),
-        (Phase::Deaf, "commit → wake-up → nobody answers"),
-        (Phase::NoTrigger, "commit → no wake-up is sent"),
-    ] {
+    for (phase, text) in
+        [(Phase::Prompt, "within 1.0s"), (Phase::Deaf, "▲ none"), (Phase::NoTrigger, "none is sent")]
+    {
         let mut app = play(true, &[(phase, 30)]);
         update(&mut app, Msg::Key(Key::Char('6')), end());
         assert_shows(&app, (80, 24), &[text]);

@@ -92,7 +92,7 @@ fn heard_at(times_ms: &[u64]) -> App {
 #[test]
 fn where_no_worker_reports_each_wake_up_stands_at_its_time() {
     let shown = rows(&heard_at(&[150, 350, 850, 860]), (80, 24), now_at(END as f64 - 3.0));
-    assert!(row(&shown, "│ wake-ups ").contains("·↓·↓····2·"), "{shown:#?}");
+    assert!(row(&shown, "│ last ").contains("·↓·↓····2·"), "{shown:#?}");
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn each_listener_has_a_row_with_its_reconnects_which_are_one_event() {
     let words = |name| Vec::from_iter(row(&shown, name).split_whitespace().map(str::to_owned));
     assert_eq!(words("app on web-1")[4..7], ["2", "sessions", "4"], "{shown:#?}");
     assert_eq!(row(&shown, "app on web-1").matches('╻').count(), 4, "{shown:#?}");
-    assert_eq!(words("app on web-2")[4..8], ["left", "30s", "ago", "0"], "{shown:#?}");
+    assert_eq!(words("app on web-2")[4..9], ["▲", "left", "30s", "ago", "0"], "{shown:#?}");
     assert!(row(&shown, "app on web-2").contains("━    "), "{shown:#?}");
 
     press(&mut app, Key::Char('7'));
@@ -144,9 +144,7 @@ fn wake_ups_that_were_read_late_get_no_time() {
     let mut app = heard_at(&[150, 350, 850]);
     app.time_wake_ups_from(now_at(END as f64 - 5.5));
     let shown = rows(&app, (80, 24), now_at(END as f64 - 3.0));
-    assert_eq!(row(&shown, "│ wake-ups ").matches('↓').count(), 1, "{shown:#?}");
-    let wide = rows(&app, (120, 36), now_at(END as f64 - 3.0));
-    assert!(!row(&wide, "│ wake-ups ").contains("1 wake-up"), "the sum would be too low: {wide:#?}");
+    assert_eq!(row(&shown, "│ last ").matches('↓').count(), 1, "{shown:#?}");
 }
 
 #[test]

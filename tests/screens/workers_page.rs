@@ -18,7 +18,9 @@ fn show(app: &mut App, second: u64, leases: Vec<Lease>) {
 /// The lines of the three headings, and of the time axis.
 fn borders(app: &App) -> Vec<usize> {
     let shown = rows(app, SIZE);
-    Vec::from_iter((0..shown.len()).filter(|y| shown[*y].starts_with(['╭', '├', '╰'])))
+    Vec::from_iter(
+        (0..shown.len()).filter(|y| shown[*y].starts_with(['╭', '╰']) || shown[*y].starts_with("├ ")),
+    )
 }
 
 fn line_with(app: &App, size: (u16, u16), words: &str) -> String {
@@ -58,13 +60,16 @@ fn a_session_that_only_listens_has_a_row_only_with_the_focus() {
     let mut app = connected(setup());
     let mut sample = quiet(END);
     let listeners = sessions().into_iter().filter(|session| session.application == "pgwake/listen");
-    sample.sessions = Reading::exact(listeners.collect(), sample.taken_at);
+    let own = Vec::from_iter(listeners);
+    let other = pgwake::model::Session { pid: 77, application: "shop/listen".into(), ..own[0].clone() };
+    sample.sessions = Reading::exact([own, vec![other]].concat(), sample.taken_at);
     send(&mut app, END as f64, Message::Sample(Box::new(sample)));
     keys(&mut app, "3");
     assert_shows(&app, SIZE, &["1 listens · no session blocks another"]);
-    assert!(!text(&app, SIZE).contains("pgwake/listen"));
+    assert!(!text(&app, SIZE).contains("/listen"));
     keys(&mut app, "5");
-    assert_shows(&app, SIZE, &["pgwake/listen"]);
+    assert_shows(&app, SIZE, &["shop/listen"]);
+    assert!(!text(&app, SIZE).contains("pgwake/listen"));
 }
 
 #[test]

@@ -59,10 +59,11 @@ pub(super) const TOPICS: &[Topic] = &[
         Example("job give-up --type mail --dry-run -d shop", "Count what would go"),
         Example("job give-up --added-since 15m -d shop", "Remove a recent flood"),
     ], &[OF_RETRY, OF_RELEASE]),
+    topic("postpone", &[Example("job postpone --type mail --over 2h -d shop", "Spread a flood")], &[OF_RETRY, OF_RELEASE, OF_RUNNING]),
     topic("run-now", &[Example("job run-now 4711 -d shop", "Make a scheduled job due")], &[OF_RETRY, OF_RELEASE, OF_RUNNING]),
     topic("pause", &[Example("job pause mail -d shop", "Pause a type, or a library's queue")], &[]),
     topic("resume", &[Example("job resume mail -d shop", "End that pause")], &[]),
-    topic("undo", &[Example("job undo FILE -d shop", "Use the file that the give-up printed")], &[]),
+    topic("undo", &[Example("job undo FILE -d shop", "Use the file that the action printed")], &[]),
     topic("doctor", &[
         Example("doctor shop", "Check the server and its queues"),
         Example("doctor -U watch shop", "Print the grants that this role lacks"),

@@ -15,7 +15,7 @@ use crate::postgres::{Backoff, Error};
 use crate::queue::NewJob;
 
 /// Maximum jobs per transaction. Each transaction sends one wake-up.
-const BATCH: usize = 1000;
+const BATCH: usize = 20_000;
 /// A batch is committed early once its payloads reach this size, so that it doesn't take too long on a slow link.
 const BATCH_BYTES: usize = 1 << 20;
 /// A line waits for others to fill its batch for at most this long.

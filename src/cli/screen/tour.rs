@@ -27,7 +27,7 @@ const STEPS: &[Step] = &[
     step(191, 198, "1r", "r releases the leases of dead workers, so that their jobs can run again."),
     step(203, 209, "1w", "w starts a worker in the dashboard, until yours are back."),
     step(211, 220, "1", "It works the backlog off."),
-    step(244, 248, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
+    step(244, 248, "1", "They're back. q quits. Run `pgwake demo` to break a real queue yourself."),
 ];
 
 pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome {

@@ -93,7 +93,9 @@ impl Look {
             .await?;
         started.sampler.read_whole_past();
         let mut look = Self::new(started.sampler, State::logging(options.settings()));
-        look.until_known(Depth::All, None).await?;
+        // The types need no verdict, so one sample is enough.
+        Box::pin(look.runner.look(Depth::All, |_| true)).await?;
+        look.check_zones(None).await?;
         let mut failed_passes = 0;
         while failed_passes < MAX_FAILED_PASSES
             && let Some(progress) = look.runner.sampler.past_progress()

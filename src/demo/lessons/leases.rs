@@ -23,9 +23,17 @@ struct Message {
     has_expired: bool,
 }
 
+/// What a worker remembers of its claim.
+struct Claim<'a> {
+    worker: &'a Actor,
+    id: String,
+    token: String,
+    key: String,
+}
+
 pub(super) async fn late_worker(stage: &mut Stage<'_>) -> Result<(), DemoError> {
     let (producer, [a, b]) = begin(stage).await?;
-    claim(stage, &a, SHORT_LEASE_S).await?;
+    let of_a = claim(stage, &a, SHORT_LEASE_S).await?;
     stage.record(
         &a.who,
         did("stalls, in a long pause"),
@@ -33,14 +41,14 @@ pub(super) async fn late_worker(stage: &mut Stage<'_>) -> Result<(), DemoError> 
         Some(SessionStage::Stalled),
     );
     wait_for_expiry(&producer).await?;
-    let has_taken = claim(stage, &b, LONG_LEASE_S).await?;
-    stage.tick(has_taken);
-    send(stage, &b).await?;
+    let of_b = claim(stage, &b, LONG_LEASE_S).await?;
+    stage.tick(of_b.id == of_a.id && of_b.token != of_a.token);
+    send(stage, &of_b).await?;
 
-    let deliveries = send(stage, &a).await?;
-    let has_a_written = record_sent(stage, &a).await?;
+    let deliveries = send(stage, &of_a).await?;
+    let has_a_written = record_sent(stage, &of_a).await?;
     stage.tick(!has_a_written);
-    let has_b_written = record_sent(stage, &b).await?;
+    let has_b_written = record_sent(stage, &of_b).await?;
     let message = look(stage, &producer).await?;
     stage.tick(has_b_written && message.status == "SENT");
     stage.tick(deliveries == 2);
@@ -49,8 +57,8 @@ pub(super) async fn late_worker(stage: &mut Stage<'_>) -> Result<(), DemoError> 
 
 pub(super) async fn crash_after_send(stage: &mut Stage<'_>) -> Result<(), DemoError> {
     let (producer, [a, b]) = begin(stage).await?;
-    claim(stage, &a, SHORT_LEASE_S).await?;
-    send(stage, &a).await?;
+    let of_a = claim(stage, &a, SHORT_LEASE_S).await?;
+    send(stage, &of_a).await?;
     stage.record(&a.who, did("dies before it records that"), &[sql::DIE], Some(SessionStage::Dead));
     // The session ends before it can answer.
     let has_died = a.session.batch(sql::DIE, DEADLINE).await.is_err();
@@ -60,10 +68,10 @@ pub(super) async fn crash_after_send(stage: &mut Stage<'_>) -> Result<(), DemoEr
     );
 
     wait_for_expiry(&producer).await?;
-    let has_taken = claim(stage, &b, LONG_LEASE_S).await?;
-    let deliveries = send(stage, &b).await?;
-    stage.tick(has_taken && deliveries == 2);
-    record_sent(stage, &b).await?;
+    let of_b = claim(stage, &b, LONG_LEASE_S).await?;
+    let deliveries = send(stage, &of_b).await?;
+    stage.tick(of_b.id == of_a.id && deliveries == 2);
+    record_sent(stage, &of_b).await?;
     let applied = count_rows(&producer, sql::SHOW_RECEIVER).await?;
     let text = format!("the receiver has applied {}", counted(applied, "message"));
     stage.record(&producer.who, did(text), &[sql::SHOW_RECEIVER], None);
@@ -81,35 +89,33 @@ async fn begin(stage: &mut Stage<'_>) -> Result<(Actor, [Actor; 2]), DemoError> 
     Ok((producer, workers))
 }
 
-/// Returns whether it has got the message.
-async fn claim(stage: &mut Stage<'_>, worker: &Actor, lease_s: u64) -> Result<bool, DemoError> {
+async fn claim<'a>(stage: &mut Stage<'_>, worker: &'a Actor, lease_s: u64) -> Result<Claim<'a>, DemoError> {
     let name = if let Who::Worker(name) = &worker.who { name.as_str() } else { "" };
-    let statements = [sql::FORGET_MESSAGE, &sql::claim_message(name, lease_s)];
-    for statement in statements {
-        worker.session.batch(statement, DEADLINE).await?;
-    }
-    let messages = count_rows(worker, sql::SHOW_MINE).await?;
-    let text = format!("claims {}, with a new token, for {lease_s} s", counted(messages, "message"));
-    stage.record(&worker.who, did(text), &statements, Some(SessionStage::Working));
+    let statement = sql::claim_message(name, lease_s);
+    let row = worker.session.query_one(&statement, &[]).await?;
+    let text = format!("claims the message, with a new token, for {lease_s} s");
+    stage.record(&worker.who, did(text), &[&statement], Some(SessionStage::Working));
     sleep(PAUSE / 2).await;
-    Ok(messages == 1)
+    let (id, token) = (column(&row, "id")?, column(&row, "lease_token")?);
+    Ok(Claim { worker, id, token, key: column(&row, "idempotency_key")? })
 }
 
 /// Returns how often the receiver has got the message.
-async fn send(stage: &mut Stage<'_>, worker: &Actor) -> Result<i32, DemoError> {
-    let rows = worker.session.query(sql::SEND_MESSAGE, &[]).await?;
-    let deliveries = rows.first().map_or(Ok(0), |row| column(row, "deliveries"))?;
+async fn send(stage: &mut Stage<'_>, claim: &Claim<'_>) -> Result<i32, DemoError> {
+    let statement = sql::send_message(&claim.key);
+    let deliveries = column(&claim.worker.session.query_one(&statement, &[]).await?, "deliveries")?;
     let text = format!("sends it: delivery {deliveries} of this key");
-    stage.record(&worker.who, did(text), &[sql::SEND_MESSAGE], Some(SessionStage::Working));
+    stage.record(&claim.worker.who, did(text), &[&statement], Some(SessionStage::Working));
     sleep(PAUSE / 2).await;
     Ok(deliveries)
 }
 
 /// Returns whether the write has counted.
-async fn record_sent(stage: &mut Stage<'_>, worker: &Actor) -> Result<bool, DemoError> {
-    let rows = count_rows(worker, sql::RECORD_SENT).await?;
+async fn record_sent(stage: &mut Stage<'_>, claim: &Claim<'_>) -> Result<bool, DemoError> {
+    let statement = sql::record_sent(&claim.id, &claim.token);
+    let rows = count_rows(claim.worker, &statement).await?;
     let text = format!("writes \"sent\" with its token, and changes {}", counted(rows, "row"));
-    stage.record(&worker.who, did(text), &[sql::RECORD_SENT], Some(SessionStage::Idle));
+    stage.record(&claim.worker.who, did(text), &[&statement], Some(SessionStage::Idle));
     sleep(PAUSE / 2).await;
     Ok(rows == 1)
 }

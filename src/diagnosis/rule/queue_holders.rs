@@ -111,21 +111,20 @@ fn queue_holders(facts: Facts<'_>) -> Option<QueueHolders> {
 
 /// Makes the evidence of a finding about the queue's usage. The pids are in its first fact, so that every row has them.
 pub(in crate::diagnosis) fn with_holders(facts: Facts<'_>, judged: Judged) -> Judged {
-    let usage = format!("{} in use", judged.figure);
-    let end = outlook(facts);
+    let share = facts.sample.vitals.queue_usage.current();
+    let mut usage = format!("{} in use", judged.figure);
+    let end = match share.and_then(|share| facts.sample.evidence.full_in(*share)) {
+        _ if share.is_some_and(|share| *share >= 0.999) => "producers can't commit",
+        Some(left_s) => {
+            usage += &format!(", full in {}", crate::text::age(left_s));
+            "then producers can't commit"
+        }
+        None => "when it's full, producers can't commit",
+    };
     match queue_holders(facts) {
         Some(holders) => {
-            judged.because(format!("{usage}, {end} · {}", holders.evidence())).blaming(holders.culprits)
+            judged.because(format!("{usage}: {} · {end}", holders.evidence())).blaming(holders.culprits)
         }
-        None => judged.because(format!("{usage}, {end}")),
-    }
-}
-
-fn outlook(facts: Facts<'_>) -> String {
-    let usage = facts.sample.vitals.queue_usage.current();
-    match (usage, usage.and_then(|usage| facts.sample.evidence.full_in(*usage))) {
-        (Some(usage), _) if *usage >= 0.999 => "so producers can't commit".to_owned(),
-        (_, Some(left)) => format!("full in {}, then producers can't commit", crate::text::age(left)),
-        _ => "and when it's full, producers can't commit".to_owned(),
+        None => judged.because(format!("{usage} · {end}")),
     }
 }

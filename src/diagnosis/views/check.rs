@@ -509,7 +509,7 @@ mod tests {
         let (level, line) = checked(s.clone(), &Ranges::default());
         assert_eq!(level.exit_code(), 2);
         assert!(
-            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, none was started, or all have ended · ≥10,000 ready, the oldest for 75.0s; ")
+            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, none was started, or all have ended · ≥10,000 ready, the oldest for 75.0s | ")
                 && !line.contains("oldest ready job is late"),
             "{line}"
         );

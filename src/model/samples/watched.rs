@@ -1,4 +1,4 @@
-//! What only watching shows. Public records hold these, but no other program can name them.
+//! What only watching shows.
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};

@@ -122,7 +122,7 @@ async fn complete_layout(
     time: ServerTime,
     channels: Channels,
 ) -> Result<Derived, Error> {
-    // With `fencing`, a worker and a producer use the zone that the profile names, or else their own, as they always have.
+    // With `fencing`, a worker and a producer use the zone that the profile names, or else their own.
     let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
     let mut completed = Completed::default();
     name_state_column(&mut layout, shape);

@@ -45,12 +45,6 @@ pub(crate) const NEW_RECEIVER: [&str; 2] = [
     "create table public.receiver (idempotency_key text primary key, deliveries int not null default 1)",
 ];
 pub(crate) const ADD_MESSAGE: &str = "insert into pgwake.outbox (topic) values ('receipt')";
-/// A session keeps what it has claimed in a table of its own, as a worker does in its memory.
-pub(crate) const FORGET_MESSAGE: &str = "drop table if exists pg_temp.mine";
-pub(crate) const SHOW_MINE: &str = "select id from mine";
-pub(crate) const SEND_MESSAGE: &str = "insert into public.receiver as r select idempotency_key from mine \
-     on conflict (idempotency_key) do update set deliveries = r.deliveries + 1 returning deliveries";
-pub(crate) const RECORD_SENT: &str = "select id from mine where pgwake.finish_message(id, lease_token)";
 pub(crate) const SHOW_MESSAGE: &str = "select status, locked_by, locked_until < now() as has_expired \
      from pgwake.outbox where topic = 'receipt' order by id desc limit 1";
 pub(crate) const SHOW_RECEIVER: &str = "select deliveries from public.receiver";
@@ -59,8 +53,21 @@ pub(crate) const FORGET_RELAYS: &str = "delete from pgwake.workers where name in
 
 pub(crate) fn claim_message(worker: &str, lease_s: u64) -> String {
     format!(
-        "create temp table mine as select * from pgwake.claim_messages('{worker}', '{{receipt}}', 1, '{lease_s} s')"
+        "select id::text, lease_token::text, idempotency_key::text \
+         from pgwake.claim_messages('{worker}', '{{receipt}}', 1, '{lease_s} s')"
     )
+}
+
+pub(crate) fn send_message(key: &str) -> String {
+    format!(
+        "insert into public.receiver as r values ({}) \
+         on conflict (idempotency_key) do update set deliveries = r.deliveries + 1 returning deliveries",
+        crate::text::quote_literal(key)
+    )
+}
+
+pub(crate) fn record_sent(id: &str, token: &str) -> String {
+    format!("select 'sent' where pgwake.finish_message('{id}', '{token}')")
 }
 
 /// Pages of the notification queue that can't be reused yet. The queue has 2^20 pages of 8 kB.

@@ -1,4 +1,4 @@
-//! What a profile lacks. Its public fields are texts, so a typed null stands in for a column that isn't there.
+//! What a profile lacks. Its fields are texts, so a typed null stands in for a column that isn't there.
 
 pub(in crate::queue) fn no_time() -> String {
     "null::timestamptz".to_owned()

@@ -563,11 +563,14 @@ pub(in crate::queue) fn identity(shape: &Shape, key: &[String]) -> (String, Stri
     let by_id = match first.kind {
         // These can't contain a slash, so the key's index can narrow the search.
         Kind::Integer | Kind::Uuid => {
-            format!(
-                "{} = split_part({JOB_ID}, '/', 1)::{} and {id} = {JOB_ID}",
-                first.sql(),
-                first.type_name
-            )
+            let (column, type_name) = (first.sql(), &first.type_name);
+            // In a key such as (tenant_id, id), a number alone would name another job than the person means.
+            let is_job_number = first.name == "id"
+                || columns[1..]
+                    .iter()
+                    .all(|other| !matches!(other.kind, Kind::Integer | Kind::Uuid) && other.name != "id");
+            let short = if is_job_number { format!(", {column}::text") } else { String::new() };
+            format!("{column} = split_part({JOB_ID}, '/', 1)::{type_name} and {JOB_ID} in ({id}{short})")
         }
         _ => format!("{id} = {JOB_ID}"),
     };

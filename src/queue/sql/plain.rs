@@ -1,5 +1,4 @@
-//! Describes a plain table as a `Library`, so that monitoring and operator statements are written only once. Also
-//! builds two checks specific to pgwake's own workers: `locked_rows` and `inconsistent`.
+//! Describes a plain table as a `Library`, so that monitoring and operator statements are written only once.
 
 use std::collections::BTreeMap;
 

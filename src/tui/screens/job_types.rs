@@ -30,14 +30,14 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, page: &mut Sections, lines: u16
     let place = page.take(lines.saturating_sub(1 + footnotes.len() as u16));
     let columns = columns(ui, place.texts.width);
     let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty: without_rows(ui) };
-    let draw = |buf: &mut Buffer, area, line: &TypeLine| {
-        let graph = row_graphs::of_type(ui, place.axis, Subject::One(&line.job_type));
-        row_graphs::draw(ui, buf, area, place.axis, graph)
-    };
+    let graph = |line: &TypeLine| row_graphs::of_type(ui, place.axis, Subject::One(&line.job_type));
+    let draw =
+        |buf: &mut Buffer, area, line: &TypeLine| row_graphs::draw(ui, buf, area, place.axis, graph(line));
+    let is_empty = |line: &TypeLine| graph(line).is_empty();
     let look = Look {
         mark: Some(&|line: &TypeLine| ui.app.type_mark(&line.job_type)),
         wrapped: None,
-        graphs: Some(Graphs { area: place.graphs, draw: &draw, may_grow: true }),
+        graphs: Some(Graphs { area: place.graphs, draw: &draw, may_grow: true, is_empty: &is_empty }),
     };
     grid.draw(ui, buf, place.texts, look, |line, w| type_row(ui, line, w));
     paint::draw_lines(buf, page.take_wide(footnotes.len() as u16), &footnotes);

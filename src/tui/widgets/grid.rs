@@ -89,6 +89,8 @@ pub(in crate::tui) struct Graphs<'a, R> {
     pub draw: &'a dyn Fn(&mut Buffer, Rect, &R) -> Option<String>,
     /// Whether the rows share the list's spare lines.
     pub may_grow: bool,
+    /// A row whose graph is empty leaves its share to the others.
+    pub is_empty: &'a dyn Fn(&R) -> bool,
 }
 
 /// From this many lines, a row begins with a rule that has its graph's scale.
@@ -167,6 +169,10 @@ impl<R: Row> Grid<'_, R> {
         let tall =
             if graphs.as_ref().is_some_and(|it| it.may_grow) { row_height(len, area.height) } else { 1 };
         let rule = u16::from(tall >= RULE_FROM);
+        let low = tall.min(rule + 2);
+        let is_low = |row: &R| low < tall && graphs.as_ref().is_some_and(|it| (it.is_empty)(row));
+        let lows = self.rows.iter().filter(|row| is_low(row)).count();
+        let high = if lows > 0 { row_height(len - lows, area.height - lows as u16 * low) } else { tall };
         let mut y = area.y;
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
             let lines = wrapped.as_ref().map_or(&[][..], |(lines, _)| &lines[i]);
@@ -176,7 +182,7 @@ impl<R: Row> Grid<'_, R> {
                 paint::draw_rule(buf, Rect::new(area.x - 2, y, area.width + 4, 1), ui.style(Role::Border));
             }
             y += own_rule;
-            let height = (lines.len() as u16).max(tall - own_rule);
+            let height = (lines.len() as u16).max(if is_low(row) { low } else { high } - own_rule);
             let at_cursor = i == selection.row();
             let selected = at_cursor && selection.key().is_some();
             let mark = match (selected, at_cursor && selection.is_gone()) {

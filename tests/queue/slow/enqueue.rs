@@ -20,13 +20,16 @@ fn failed(ran: &Ran, line: &str) {
 async fn lines_are_enqueued_in_order_with_one_wake_up_per_batch() {
     let db = migrated().await;
     let ears = Ears::on(db.conninfo(), &["pgwake_work"]).await;
-    let lines: String = (1..=2500).map(|n| format!("{{\"n\": {n}}}\n")).collect();
+    let lines: String = (1..=45_000).map(|n| format!("{{\"n\": {n}}}\n")).collect();
     let ran = run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &lines);
-    assert_eq!((ran.code, ran.out.as_str()), (0, "2500 jobs added\n"), "{ran:?}");
-    assert!((3..100).contains(&ears.take().await.len()), "1000, 1000 and 500, unless the input pauses");
+    assert_eq!((ran.code, ran.out.as_str()), (0, "45000 jobs added\n"), "{ran:?}");
+    assert!(
+        (3..100).contains(&ears.take().await.len()),
+        "20,000, 20,000 and 5,000, unless the input pauses"
+    );
     let client = db.connect().await;
     let order = "select bool_and(id = (payload ->> 'n')::int)::text || ' ' || count(*) from pgwake.jobs";
-    assert_eq!(ask(&client, order).await.unwrap(), "true 2500");
+    assert_eq!(ask(&client, order).await.unwrap(), "true 45000");
 }
 
 #[tokio::test]

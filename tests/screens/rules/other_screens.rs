@@ -69,9 +69,9 @@ fn a_queue_has_nothing_that_its_workers_cant_report() {
 
 #[test]
 fn while_all_is_well_a_section_of_the_page_shrinks_only_for_another_that_grows() {
+    let is_heading = |line: &str| line.starts_with(['╭', '╰']) || line.starts_with("├ ");
     let heights = |frame: &Frame| {
-        let borders =
-            Vec::from_iter((0..frame.lines.len()).filter(|y| frame.lines[*y].starts_with(['╭', '├', '╰'])));
+        let borders = Vec::from_iter((0..frame.lines.len()).filter(|y| is_heading(&frame.lines[*y])));
         Vec::from_iter(borders.windows(2).map(|pair| pair[1] - pair[0]))
     };
     let mut compared = 0;

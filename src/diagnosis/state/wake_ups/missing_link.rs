@@ -283,7 +283,7 @@ pub(crate) fn describe_links(facts: Facts<'_>) -> Links {
     let claimed = match (polling, chain_of(facts).claim_within_s) {
         (Some(polling), _) => format!("by a poll, in ~{}", age(polling.wait_s.round())),
         _ if missing.is_some() && longest_s <= facts.shortest_patience(None) => "by a poll".to_owned(),
-        _ if longest_s > facts.shortest_patience(None) => format!("not for {}", age(longest_s)),
+        _ if longest_s > facts.shortest_patience(None) => format!("late: one waits {}", age(longest_s)),
         (None, Some(seconds)) => format!("within {}", millis(Some(seconds * 1e3))),
         (None, None) => String::new(),
     };

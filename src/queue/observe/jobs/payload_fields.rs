@@ -48,7 +48,8 @@ fn json_value(text: &str) -> Option<Split<'_>> {
     if word.is_empty() {
         quoted(text)
     } else {
-        (word != "null" && !after.is_empty()).then_some((word, after))
+        // In PHP, the name of a class is followed by the number of its fields.
+        (word != "null" && !after.is_empty() && !after.starts_with(":{")).then_some((word, after))
     }
 }
 

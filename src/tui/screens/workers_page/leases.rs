@@ -64,7 +64,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Picture, empty: (String,
         draw_bar(ui, buf, line, place.axis, lease);
         None
     };
-    let graphs = Graphs { area: place.graphs, draw: &draw, may_grow: false };
+    let graphs = Graphs { area: place.graphs, draw: &draw, may_grow: false, is_empty: &|_| false };
     let mark = |lease: &Lease| ui.app.lease_mark(lease);
     let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };
     grid.draw(ui, buf, place.texts, look, |lease, w| row(ui, lease, w));

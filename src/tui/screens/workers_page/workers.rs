@@ -60,6 +60,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Picture, empty: (String,
             row_graphs::draw(ui, buf, area, place.axis, bars)
         },
         may_grow: true,
+        is_empty: &|_| false,
     };
     let mark = |line: &WorkerLine| ui.app.worker_mark(&line.name);
     let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };

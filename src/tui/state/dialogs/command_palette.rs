@@ -291,7 +291,17 @@ mod tests {
         let refused: Vec<_> = p.entries.iter().filter(|e| e.refusal.is_some()).map(|e| &*e.name).collect();
         assert_eq!(
             refused,
-            ["worker", "release", "release expired", "pause", "retry", "give up", "run now", "wake"]
+            [
+                "worker",
+                "release",
+                "release expired",
+                "pause",
+                "retry",
+                "postpone",
+                "give up",
+                "run now",
+                "wake"
+            ]
         );
     }
 

@@ -31,7 +31,11 @@ pub(in crate::tui) fn draw_waits(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis:
     for (load, oldest) in watched.iter().zip(axis.read(ui, Curve::OldestReady)) {
         waits_ms.push(load.map(|load| f64::from(load.usual)).or(oldest.value).map(|seconds| seconds * 1e3));
     }
-    draw_values(ui, buf, area, &waits_ms).map(|top| millis(Some(top)))
+    // Round milliseconds would be odd minutes.
+    let unit = if scale(&waits_ms) > 60e3 { 60e3 } else { 1.0 };
+    let waits = Vec::from_iter(waits_ms.iter().map(|ms| Some((*ms)? / unit)));
+    let top = draw_values(ui, buf, area, &waits)?;
+    Some(if unit > 1.0 { format!("{top:.0}m") } else { millis(Some(top)) })
 }
 
 fn draw_values(ui: Ui<'_>, buf: &mut Buffer, area: Rect, values: &[Option<f64>]) -> Option<f64> {

@@ -42,6 +42,12 @@ pub(in crate::tui) struct RowGraph {
     top: String,
 }
 
+impl RowGraph {
+    pub(in crate::tui) fn is_empty(&self) -> bool {
+        self.bars.iter().flatten().all(|bar| bar.share <= 0.0)
+    }
+}
+
 /// Returns the top of the scale. A single line is red where most attempts failed, and a higher graph has the failures on top.
 pub(in crate::tui) fn draw(
     ui: Ui<'_>,
@@ -50,13 +56,14 @@ pub(in crate::tui) fn draw(
     axis: Axis,
     graph: RowGraph,
 ) -> Option<String> {
+    let is_empty = graph.is_empty();
     let RowGraph { mut bars, top } = graph;
     for bar in bars.iter_mut().flatten().filter(|_| area.height == 1) {
         bar.failed = (bar.failed > 0.5).into();
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
     lock_band::draw(ui, buf, area, axis, None);
-    (bars.iter().flatten().any(|bar| bar.share > 0.0) && !top.is_empty()).then_some(top)
+    (!is_empty && !top.is_empty()).then_some(top)
 }
 
 /// The jobs that it held, in the alert's colour while one was stuck.

@@ -210,3 +210,36 @@ async fn a_retry_by_id_warns_of_a_cancelled_job() {
     let ran = jobs.job(&["retry", "2", "--yes"], "");
     assert!(ran.code == 0 && ran.err.contains("revives 1 job "), "{ran:?}");
 }
+
+#[tokio::test]
+async fn the_first_part_of_a_key_names_a_job_unless_it_is_shared_or_a_tenant() {
+    let db = crate::support::database().await;
+    let client = db.connect().await;
+    let columns = "status text not null default 'pending', payload jsonb, attempts int default 0, run_at timestamptz default now()";
+    let tables = format!(
+        "create table tasks (id int, created_at timestamptz, {columns}, primary key (id, created_at));
+         insert into tasks (id, created_at) values (77, now()), (78, now()), (78, now() - interval '1 day');
+         create table chores (tenant_id int, id int, {columns}, primary key (tenant_id, id));
+         insert into chores (tenant_id, id) values (77, 1)"
+    );
+    client.batch_execute(&tables).await.unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let job = |table: &str, words: &[&str]| {
+        let profile = folder.path().join(format!("{table}.toml"));
+        let text = format!(
+            "table = '{table}'\nstates = {{ ready = 'pending', failed = 'failed' }}\n\
+             [columns]\nstatus = 'status'\npayload = 'payload'\nattempts = 'attempts'\nrun_at = 'run_at'"
+        );
+        std::fs::write(&profile, text).unwrap();
+        let options = ["-d", db.conninfo(), "--profile", profile.to_str().unwrap()];
+        crate::program::run(&[&["job"], words, &options].concat(), &[], "")
+    };
+    let shown = job("tasks", &["77"]);
+    assert!(shown.code == 0 && shown.out.contains("77/"), "{shown:?}");
+    for (table, id, code) in [("tasks", "77", 0), ("tasks", "78", 1), ("chores", "77", 1)] {
+        let ran = job(table, &["give-up", id, "--yes"]);
+        assert_eq!(ran.code, code, "{ran:?}");
+    }
+    let failed = "select array(select id from tasks where status = 'failed' union all select id from chores where status = 'failed')";
+    assert_eq!(client.query_one(failed, &[]).await.unwrap().get::<_, Vec<i32>>(0), [77]);
+}

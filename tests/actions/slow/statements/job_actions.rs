@@ -57,7 +57,7 @@ async fn a_job_for(action: JobAction, session: &Session, queue: &Queue, client: 
     match action {
         JobAction::Release => unreachable!(),
         JobAction::Retry => failed(session, queue, client).await,
-        JobAction::GiveUp => fill(session, queue, 1).await.remove(0),
+        JobAction::GiveUp | JobAction::Postpone => fill(session, queue, 1).await.remove(0),
         JobAction::RunNow => scheduled(session, queue).await,
     }
 }

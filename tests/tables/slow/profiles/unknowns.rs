@@ -156,7 +156,13 @@ async fn the_answer_in_the_dashboard_is_remembered() {
         );
         let (which, consent) =
             (Which::All(JobMatch::default()), Consent { own_columns, ..Consent::default() });
-        let retry = Operation::Jobs { queue: "pg-boss".into(), action: JobAction::Retry, which, consent };
+        let retry = Operation::Jobs {
+            queue: "pg-boss".into(),
+            action: JobAction::Retry,
+            which,
+            consent,
+            delay: Default::default(),
+        };
         operator.preview(&retry).await.unwrap().jobs.len()
     };
     assert_eq!(jobs(Vec::new()).await, 0);
