@@ -4,7 +4,18 @@ use chrono::Local;
 use serde_json::{Value, json};
 
 use super::types::table;
-use crate::model::{CommonJobs, Likeness};
+use crate::model::{CommonJobs, Likeness, Quality};
+use crate::text::count;
+
+/// `of` is a type with a space behind it, or empty.
+pub(crate) fn heading(found: &CommonJobs, of: &str) -> String {
+    let jobs = if found.is_estimate { Quality::Estimate.count(found.jobs) } else { count(found.jobs) };
+    let mut text = format!("What {jobs} waiting {of}jobs have in common");
+    if found.read < found.jobs {
+        text += &format!(" · from {} of them", count(found.read));
+    }
+    text
+}
 
 /// Queues without such jobs are left out, unless none has any.
 pub(crate) fn text(all: &[CommonJobs]) -> String {
@@ -20,7 +31,7 @@ pub(crate) fn text(all: &[CommonJobs]) -> String {
             let words = shared.likeness.describe(|at| at.with_timezone(&Local).format("%F %T").to_string());
             rows.push(vec![words, shared.percent()]);
         }
-        out += &format!("{}: {}\n{}", found.queue, found.heading(""), table(&rows, "  "));
+        out += &format!("{}: {}\n{}", found.queue, heading(found, ""), table(&rows, "  "));
     }
     out
 }

@@ -201,6 +201,22 @@ fn failures_that_ended_before_pgwake_started_are_left_to_do_unless_they_are_few(
 }
 
 #[test]
+fn the_report_tells_one_outage_of_several_types_once() {
+    let mut app = connected(setup());
+    observe(&mut app, END - 2, |s| fail(s, &["charge_card"]));
+    observe(&mut app, END - 1, |s| fail(s, &["refund"]));
+    observe(&mut app, END, succeed);
+    let text = report(&mut app);
+    assert_eq!(text.matches("- Over: ").count(), 1, "{text}");
+    assert!(
+        text.contains("With it: ")
+            && text.contains("charge_card jobs fail")
+            && text.contains("refund jobs fail"),
+        "{text}"
+    );
+}
+
+#[test]
 fn the_report_keeps_solved_problems_and_a_retry_that_stopped() {
     let mut app = incident("pool-28291", true);
     observe(&mut app, END, succeed);

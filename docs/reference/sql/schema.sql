@@ -16,7 +16,7 @@ CREATE TABLE pgwake.actions (
     state_was text NOT NULL,
     run_at_was timestamp with time zone,
     attempts_was bigint,
-    CONSTRAINT actions_action_known CHECK (action = ANY (ARRAY['retry'::text, 'give up'::text, 'run now'::text])),
+    CONSTRAINT actions_action_known CHECK (action = ANY (ARRAY['retry'::text, 'give up'::text, 'run now'::text, 'postpone'::text])) NOT VALID,
     CONSTRAINT actions_how_known CHECK (how = ANY (ARRAY['one'::text, 'many'::text])),
     CONSTRAINT actions_pkey PRIMARY KEY (id)
 );

@@ -4,8 +4,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::search_terms::{SearchTerms, Term, is_number};
-use crate::model::{JobQuery, Quality};
-use crate::text::count;
+use crate::model::JobQuery;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CommonJobs {
@@ -45,16 +44,6 @@ pub enum Likeness {
 }
 
 impl CommonJobs {
-    /// `of` is a type with a space behind it, or empty.
-    pub(crate) fn heading(&self, of: &str) -> String {
-        let jobs = if self.is_estimate { Quality::Estimate.count(self.jobs) } else { count(self.jobs) };
-        let mut text = format!("What {jobs} waiting {of}jobs have in common");
-        if self.read < self.jobs {
-            text += &format!(" · from {} of them", count(self.read));
-        }
-        text
-    }
-
     pub(crate) fn why_empty(&self) -> &'static str {
         match self.jobs {
             0 if self.is_estimate => "no such waiting job is in a sample of the table",

@@ -27,7 +27,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &CommonView) 
         _ => String::new(),
     };
     let heading = match view.found.as_ref().filter(|found| found.jobs > 1) {
-        Some(found) => found.heading(&of),
+        Some(found) => crate::export::common::heading(found, &of),
         None => format!("What waiting {of}jobs have in common"),
     };
     paint::draw_rule(

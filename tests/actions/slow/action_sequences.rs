@@ -216,6 +216,10 @@ impl Scene {
     }
 }
 
+/// A postponement needs the due times of a preview, which these steps skip.
+const ACTIONS: [JobAction; 4] =
+    [JobAction::Release, JobAction::Retry, JobAction::GiveUp, JobAction::RunNow];
+
 #[tokio::test]
 async fn a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled() {
     let db = support::database().await;
@@ -224,7 +228,7 @@ async fn a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled() {
     for table in tables().into_iter().rev() {
         let mut scene = Scene::new(&db, table).await;
         for _ in 0..effort(20, 40) {
-            let (id, action) = (random.usize(..JOBS), random.choice(JobAction::ALL).unwrap());
+            let (id, action) = (random.usize(..JOBS), random.choice(ACTIONS).unwrap());
             match random.u8(..10) {
                 0..4 => scene.application_acts(id, random.u8(..4) == 0).await,
                 4..7 => scene.act_on_one(action, id).await,

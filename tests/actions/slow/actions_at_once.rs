@@ -97,7 +97,7 @@ async fn hand(db: &Db, queue: Queue, tally: Arc<Tally>) {
             let seen = shown(&session, &queue, &row.id).await;
             // Give up only some of the jobs, or the workers would run out of work.
             let fits = |a: &JobAction| {
-                *a != JobAction::Release
+                !matches!(a, JobAction::Release | JobAction::Postpone)
                     && a.applies_to(row.state)
                     && (*a != JobAction::GiveUp || row.id.ends_with('7'))
             };

@@ -11,7 +11,8 @@ const SCREENS: [(&str, &str); 6] = [
     ("3", "╭ 3 Leases"),
     ("4", "├ 4 Workers"),
     ("5", "├ 5 Sessions"),
-    ("6", "How long new jobs wait"),
+    // Its title names the channel, or says that none is known.
+    ("6", "hannel "),
     ("7", "╭ Events"),
 ];
 

@@ -112,6 +112,8 @@ pub struct Log {
     /// By queue.
     pub(super) problems: HashMap<String, Vec<Told>>,
     pub(super) outages: Outages,
+    /// The entry into which the last outage was folded, as it was before.
+    pub(super) before_fold: Option<Line>,
     pub(super) drain: Drain,
     /// Until then, a worker that finds jobs by its timer does what it should.
     pub(super) has_heard_wake_up: bool,

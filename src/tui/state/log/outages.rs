@@ -28,8 +28,7 @@ impl Log {
                     self.lines.retain(|line| line.seq != listener.entry || line.times > 1);
                 }
                 let kind = Kind::Outage(why.to_string());
-                self.outages.folded =
-                    self.find_equal(now, &kind, None).map(|place| self.lines[place].clone());
+                self.before_fold = self.find_equal(now, &kind, None).map(|place| self.lines[place].clone());
                 let line = self.repeat(now, kind, Tone::Bad, None);
                 let entry = line.say(format!("pgwake can't reach the database: {why}")).seq;
                 self.outages.database = Some(Loss { entry, since: now, why: why.clone() });
@@ -54,7 +53,7 @@ impl Log {
             return;
         };
         // The outages before it had no such cause.
-        if let Some(earlier) = self.outages.folded.take() {
+        if let Some(earlier) = self.before_fold.take() {
             self.unfold(earlier);
         }
         if let Some(line) = self.line_mut(outage.entry) {

@@ -39,8 +39,6 @@ pub(super) struct Outages {
     pub database: Option<Loss>,
     pub listener: Option<Loss>,
     pub last: Option<EndedOutage>,
-    /// The entry into which the last outage was folded, as it was before.
-    pub folded: Option<super::events::Line>,
     pub role: Option<Role>,
 }
 

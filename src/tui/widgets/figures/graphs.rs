@@ -7,7 +7,6 @@ use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
 use super::axis::Axis;
-use super::notify_queue;
 use super::texts::rare_jobs;
 use crate::diagnosis::Level;
 use crate::diagnosis::series::{Column, Curve};
@@ -21,6 +20,8 @@ use crate::tui::{Role, Ui, paint};
 /// A few ready jobs or leases are normal, so their scales go at least this high.
 const FEW_READY: f64 = 20.0;
 const FEW_HELD: f64 = 4.0;
+/// A curve is read in this many columns to choose the shape of its row.
+pub(super) const PROBED_COLUMNS: u16 = 60;
 /// By this time, a dashboard has judged its first samples.
 const OPENING: Duration = Duration::from_secs(10);
 
@@ -51,7 +52,7 @@ fn knows_claim_success(ui: Ui<'_>) -> bool {
 
 /// Whether the graph of the claims is more than a flat 100 %.
 pub(super) fn do_claims_vary(ui: Ui<'_>) -> bool {
-    let shares = Axis::new(ui, notify_queue::COLUMNS).read(ui, Curve::ClaimSuccess);
+    let shares = Axis::new(ui, PROBED_COLUMNS).read(ui, Curve::ClaimSuccess);
     let has_dip = shares.iter().filter_map(|column| column.value).any(|share| share < 0.995);
     has_dip || !knows_claim_success(ui)
 }

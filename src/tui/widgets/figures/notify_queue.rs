@@ -4,19 +4,17 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::axis::Axis;
-use super::graphs::{alert_style, dim};
+use super::graphs::{PROBED_COLUMNS, alert_style, dim};
 use crate::diagnosis::series::Curve;
 use crate::tui::widgets::chart::{Bar, draw_bars, scale};
 use crate::tui::{Role, Ui};
 
 pub(super) const NAME: &str = "Notify queue";
 const SHOWN_FROM: f64 = 0.01;
-/// Each column has the largest share of its time, so their number hardly matters.
-pub(super) const COLUMNS: u16 = 60;
 
 /// Whether it has been in use at any time on the axis.
 pub(super) fn has_row(ui: Ui<'_>) -> bool {
-    let columns = Axis::new(ui, COLUMNS).read(ui, Curve::NotifyQueue);
+    let columns = Axis::new(ui, PROBED_COLUMNS).read(ui, Curve::NotifyQueue);
     columns.iter().any(|column| column.value > Some(SHOWN_FROM))
 }
 

@@ -113,7 +113,7 @@ impl Desk {
 
 async fn listener_goes_and_comes_back(desk: &mut Desk) {
     desk.screen.press("6");
-    desk.until_shown("wake-up → claim within").await;
+    desk.until_shown("  within ").await;
     desk.until_shown("billing on ").await;
     desk.screen.press("1");
 

@@ -64,7 +64,7 @@ fn explain(screen: &mut Screen) {
 
 fn save(screen: &mut Screen) {
     screen.press("s");
-    screen.wait("the saved queue", |text| text.contains("profile saved") && !text.contains("guessed"));
+    screen.wait("the saved queue", |text| text.contains("saved as") && !text.contains("guessed"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -295,7 +295,7 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
         ("3", "╭ 3 Leases"),
         ("4", "├ 4 Workers"),
         ("5", "├ 5 Sessions"),
-        ("6", "How long new jobs wait"),
+        ("6", "hannel "),
         ("7", "╭ Events"),
     ] {
         screen.press(key);

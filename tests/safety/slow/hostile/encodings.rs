@@ -278,7 +278,7 @@ async fn escape_sequences_in_notifications_and_session_names_are_not_printed() {
     );
     screen.wait_for("Oldest ready");
     screen.press("6");
-    screen.wait_for("How long new jobs wait");
+    screen.wait_for("hannel ");
     // A wake-up leaves the screen after a few seconds, so they keep coming.
     wait_until("a wake-up on the screen", DEADLINE, async || {
         shop.client.execute("select pg_notify('shop', $1)", &[&evil]).await.unwrap();

@@ -27,7 +27,7 @@ pub async fn tour(db: &Db, role: &str, profile: &str, findings: &mut Findings) {
         ("3", "╭ 3 Leases"),
         ("4", "├ 4 Workers"),
         ("5", "├ 5 Sessions"),
-        ("6", "How long new jobs wait"),
+        ("6", "hannel "),
         ("7", "╭ Events"),
     ] {
         screen.press(key);
