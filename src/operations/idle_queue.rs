@@ -15,7 +15,7 @@ const LEASES: i64 = 1_000;
 /// `None` if jobs don't wait, jobs get done, or a release may free what the others wait for. It's only a hint, so a figure
 /// that can't be read, or only without an index, gives none.
 pub(super) async fn warning(scene: Scene<'_>, released: &[ShownJob]) -> Result<Option<String>, Error> {
-    match stalled_s(scene, released).await {
+    match Box::pin(stalled_s(scene, released)).await {
         Ok(seconds) => Ok(seconds.map(|seconds| {
             format!("A release starts no worker, and a ready job has waited {} already.", age(seconds))
         })),
@@ -28,17 +28,23 @@ async fn stalled_s(
     Scene { session, queue, now, .. }: Scene<'_>,
     released: &[ShownJob],
 ) -> Result<Option<f64>, Error> {
-    if !queue.is_oldest_cheap(session).await? {
+    // Side by side, because each round trip may be slow.
+    let (is_cheap, plan) = tokio::try_join!(queue.is_oldest_cheap(session), queue.plan_activity(session))?;
+    if !is_cheap {
         return Ok(None);
     }
+    let ((oldest_s, _), held_back, ends, leases) = tokio::try_join!(
+        queue.oldest_ready(session),
+        queue.held_back(session, &plan),
+        queue.ends(session, &plan, Span::all_of(ENDS), &[]),
+        queue.leases(session, LEASES)
+    )?;
     let late_s = Thresholds::default().oldest_ready_s;
-    let (oldest_s, _) = queue.oldest_ready(session).await?;
     let Some(mut waited_s) = oldest_s.filter(|seconds| *seconds > late_s) else { return Ok(None) };
-    let plan = queue.plan_activity(session).await?;
-    if let Some(held) = queue.held_back(session, &plan).await? {
+    if let Some(held) = held_back {
         waited_s = held.oldest_free_s.unwrap_or(0.0);
     }
-    if let Some(ends) = queue.ends(session, &plan, Span::all_of(ENDS), &[]).await? {
+    if let Some(ends) = ends {
         let logged = ends.types.iter().flat_map(|of| &of.logged);
         let mut successes = logged.filter(|end| end.outcome == Outcome::Succeeded).filter_map(|end| end.at);
         if successes.any(|at| ends.now - at <= late_s) {
@@ -46,7 +52,7 @@ async fn stalled_s(
         }
     }
     // Where finished jobs are deleted, only a new lease shows a worker that takes jobs.
-    for lease in queue.leases(session, LEASES).await? {
+    for lease in leases {
         let may_be_new = lease.since.is_none_or(|since| (now - since).as_seconds_f64() <= late_s);
         if may_be_new && !lease.is_expired(now) && released.iter().all(|job| job.id != lease.id) {
             return Ok(None);

@@ -28,7 +28,10 @@ impl Operator {
         delay: Delay,
     ) -> Result<Preview, QueueError> {
         let (options, audit) = ((self.options)(name), self.audit.clone());
-        let (session, queue) = self.open_queue(name).await?;
+        let (session, queue) = match action {
+            JobAction::Release => Box::pin(self.open_known_queue(name)).await?,
+            _ => self.open_queue(name).await?,
+        };
         let case = find_case(session, queue, action, asked).await?;
         if let Some(mut why) = queue.case_refusal(case) {
             if action == JobAction::GiveUp
@@ -49,18 +52,19 @@ impl Operator {
         let mut preview = Preview::new(operation, "", effect);
         details.clone_into(&mut preview.details);
         preview.facts.push(("queue".to_owned(), format!("{name}  {}", clean(&queue.profile().relation()))));
-        preview.warnings = caveats::untrusted_code(session, queue).await?;
         preview.sql = clean_block(queue.case_sql(case));
         let is_release = action == JobAction::Release;
         let doubt =
             async { if is_release { queue.lease_doubt(session).await } else { Ok(LeaseDoubt::default()) } };
         let own_columns = unknowns::answered_columns(queue, audit.as_deref(), consent, &mut preview);
-        let (doubt, now, may_hide_jobs, unknown_columns) = join!(
+        let (untrusted, doubt, now, may_hide_jobs, unknown_columns) = join!(
+            caveats::untrusted_code(session, queue),
             doubt,
             queue::server_now(session),
             Box::pin(queue.may_hide_rows(session)),
             Box::pin(queue.unknown_columns(session, &own_columns))
         );
+        preview.warnings.splice(..0, untrusted?);
         let (doubt, now, may_hide_jobs, unknown_columns) = (doubt?, now?, may_hide_jobs?, unknown_columns?);
         let which = with_fixed_times(queue, asked, now)?;
         let scene = one_job::Scene {

@@ -17,6 +17,7 @@ mod matching;
 mod matching_words;
 mod near_misses;
 mod one_job;
+mod opening;
 mod own_columns;
 mod pauses;
 mod postponement;
@@ -109,6 +110,7 @@ pub struct Operator {
     open: Option<(Session, Option<Vec<Queue>>)>,
     /// Whether the session and its queues were opened for the next preview.
     is_fresh: bool,
+    known: Option<opening::KnownQueues>,
 }
 
 impl Operator {
@@ -133,6 +135,7 @@ impl Operator {
             options: Arc::new(|_| String::new()),
             open: None,
             is_fresh: false,
+            known: None,
         }
     }
 
@@ -165,6 +168,7 @@ impl Operator {
             options: self.options.clone(),
             open: None,
             is_fresh: false,
+            known: None,
         }
     }
 
@@ -332,19 +336,6 @@ impl Operator {
         let channel = clean(queue.channel().unwrap_or_default());
         let ok = queue.wake(session).await?;
         Ok((ok, if ok { format!("wake-up sent on {channel}") } else { "no wake-up was sent".to_owned() }))
-    }
-
-    async fn open_queue(&mut self, name: &str) -> Result<(&Session, &Queue), QueueError> {
-        let profiles = self.profiles.clone();
-        self.open_session().await?;
-        let missing = || Error::NotApplicable(format!("this database has no queue {}", clean(name)));
-        let (session, queues) = self.open.as_mut().ok_or_else(missing)?;
-        session.forget_approvals();
-        if !queues.iter().flatten().any(|q| q.name() == name) {
-            *queues = Some(crate::queue::open_named(session, &profiles, &[name.to_owned()]).await?);
-        }
-        let found = queues.iter().flatten().find(|q| q.name() == name);
-        Ok((&*session, found.ok_or_else(missing)?))
     }
 
     /// Keeps a session open between actions, because connection slots may run out during an incident. Cancel-safe.

@@ -21,9 +21,10 @@ pub(super) async fn add_warnings(
     if !which.goes_by_expiry() || preview.jobs.len() <= LOOKED_UP {
         ids = exact_ids(preview);
     }
-    let (named, idle) = join!(
+    let (named, idle, ()) = join!(
         scene.queue.named_jobs(scene.session, &ids),
-        super::idle_queue::warning(scene, &preview.jobs)
+        super::idle_queue::warning(scene, &preview.jobs),
+        scene.queue.prepare_foresight(scene.session, crate::queue::profile::ActionCase::Release)
     );
     let found = named?.found;
     let mut leases = Vec::new();

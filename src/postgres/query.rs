@@ -47,6 +47,11 @@ impl Session {
         rows
     }
 
+    /// Checks the owners of a statement that will run soon, so that it then takes one round trip. An error waits until then.
+    pub(crate) async fn approve_ahead(&self, sql: &str, types: &[&str]) {
+        let _ = Box::pin(self.approve(sql, types)).await;
+    }
+
     pub async fn query_one(&self, sql: &str, params: &[Param<'_>]) -> Result<Row, Error> {
         first_row(self.query(sql, params).await?)
     }

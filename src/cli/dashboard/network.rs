@@ -181,6 +181,7 @@ async fn run_network(
         Arc::new(progress),
     )
     .sharing(watcher.sampler.slots())
+    .knowing(watcher.sampler.stamp_of_queues(), watcher.sampler.queues())
     .suggesting(queue_options);
     let parts = WorkerParts {
         conninfo: setup.conninfo.clone(),

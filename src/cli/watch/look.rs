@@ -95,7 +95,7 @@ impl Look {
         let mut look = Self::new(started.sampler, State::logging(options.settings()));
         // The types need no verdict, so one sample is enough.
         Box::pin(look.runner.look(Depth::All, |_| true)).await?;
-        look.check_zones(None).await?;
+        look.check_zones(Some(Instant::now())).await?;
         let mut failed_passes = 0;
         while failed_passes < MAX_FAILED_PASSES
             && let Some(progress) = look.runner.sampler.past_progress()

@@ -35,12 +35,18 @@ impl Queue {
             false => read_shown_job(row, None).map(Some),
         };
         let find = self.builder().for_each_id(LibraryBuilder::find_to_change);
-        let ById { found: mut versions, mut malformed, mut shared } =
-            look_up_ids(session, &find, ids, read_version).await?;
+        let each_job = self.each_job();
+        let ahead = async {
+            if !ids.is_empty() {
+                each_job.approve_ahead(session).await
+            }
+        };
+        let (versions, ()) = tokio::join!(biased; look_up_ids(session, &find, ids, read_version), ahead);
+        let ById { found: mut versions, mut malformed, mut shared } = versions?;
         shared.extend(versions.iter().filter(|(_, version)| version.is_none()).map(|(at, _)| *at));
         let mut found = HashMap::new();
         if !versions.is_empty() {
-            let details = look_up_ids(session, &self.each_job(), ids, |row| self.read_job(row)).await?;
+            let details = look_up_ids(session, &each_job, ids, |row| self.read_job(row)).await?;
             malformed.extend(details.malformed);
             for (at, facts) in details.found {
                 if let Some(shown) = versions.remove(&at).flatten() {

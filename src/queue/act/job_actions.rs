@@ -275,6 +275,13 @@ impl Queue {
         Ok(found.concat())
     }
 
+    /// Saves the next [`Queue::foresee`] of this case a round trip.
+    pub(crate) async fn prepare_foresight(&self, session: &Session, case: ActionCase) {
+        if let Some(sql) = &self.inner.sql.foresee[case as usize] {
+            sql.approve_ahead(session).await;
+        }
+    }
+
     /// Whether the profile has rules by which the action treats some jobs differently.
     pub(crate) fn has_rules(&self, action: JobAction) -> bool {
         let mut cases = ActionCase::ALL.into_iter().filter(|case| case.action() == action);

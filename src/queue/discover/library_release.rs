@@ -7,7 +7,7 @@ use crate::queue::observe::look_up;
 use crate::queue::profile::{Library, LookupSql};
 use crate::text::clean;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(in crate::queue) enum SchemaVersion {
     /// The library or this installation has none, or the session has no use for it.
     Absent,

@@ -177,6 +177,7 @@ impl Problem {
 
 /// Tables in the `pgwake` schema that this role may use. The audit tables need INSERT, and `scratch` needs SELECT.
 /// `workers` only has to exist. `postpone` stands for an audit table that knows that action, as from V17 on.
+/// The constraint is searched for the bytes of that word, because its text would wait for a lock.
 const EXTRAS: &str = "\
 select c.relname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
 where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
@@ -184,7 +185,7 @@ where n.nspname = 'pgwake' and has_schema_privilege(n.oid, 'usage')
        or c.relname = 'workers' or c.relname = 'scratch' and has_table_privilege(c.oid, 'select'))
 union all
 select 'postpone' from pg_constraint k join pg_namespace n on n.oid = k.connamespace
-where n.nspname = 'pgwake' and k.conname = 'actions_action_known' and pg_get_constraintdef(k.oid) like '%postpone%'";
+where n.nspname = 'pgwake' and k.conname = 'actions_action_known' and k.conbin::text like '%112 111 115 116 112 111 110 101%'";
 
 struct Table {
     /// Only the name and the columns are filled in.
@@ -356,6 +357,9 @@ impl Extras {
     }
 }
 
+/// Among more queues than this, the plans of tiny tables aren't checked.
+const MANY_QUEUES: usize = 16;
+
 /// Queues that are opened together, and what they share.
 struct Batch {
     relations: Vec<String>,
@@ -384,7 +388,7 @@ impl Batch {
 pub(super) async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<Result<Queue, QueueError>> {
     let mut opened = Vec::with_capacity(profiles.len());
     for some in profiles.chunks(BATCH) {
-        let batch = Batch::new(some, profiles.len() > BATCH);
+        let batch = Batch::new(some, profiles.len() > MANY_QUEUES);
         let all = join_all(some.iter().map(|p| Queue::open_in(session, p.clone(), &batch))).await;
         for (queue, profile) in all.into_iter().zip(some) {
             opened.push(queue.map_err(|error| error.naming_releases(profile)));
@@ -417,6 +421,19 @@ impl Queue {
             Err(_) => {}
         }
         Ok(())
+    }
+
+    /// Whether another session may use it, as far as rows decide that. The catalog is the caller's concern.
+    pub(crate) async fn still_fits_rows(&self, session: &Session) -> bool {
+        let Inner { library, index_schema, schema_version, missing, .. } = &*self.inner;
+        if index_schema.is_some() || missing.is_unchecked() || self.zone_doubt().is_some() {
+            return false;
+        }
+        let (has_other_zone, version) = join!(
+            Box::pin(self.has_other_zone(session, std::time::Instant::now())),
+            Box::pin(read_schema_version(session, library, !library.schema_version.is_empty()))
+        );
+        matches!(has_other_zone, Ok(false)) && version.is_ok_and(|version| version == *schema_version)
     }
 
     async fn open_in(session: &Session, mut profile: Profile, batch: &Batch) -> Result<Self, QueueError> {

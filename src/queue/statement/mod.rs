@@ -114,6 +114,10 @@ impl Statement {
         session.query_one(&self.text, &self.bind(values)?).await
     }
 
+    pub(super) async fn approve_ahead(&self, session: &Session) {
+        session.approve_ahead(&self.text, &self.type_names()).await;
+    }
+
     /// For a long read that a person waits for.
     pub(super) async fn rows_patiently(
         &self,

@@ -330,6 +330,11 @@ impl Sampler {
         self.open.known().in_other_zones(&self.open.session, until).await
     }
 
+    /// The catalog just before its queues were opened.
+    pub(crate) fn stamp_of_queues(&self) -> Option<CatalogStamp> {
+        self.open.known().stamp
+    }
+
     /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
         let queues = self.open.known().queues.clone();

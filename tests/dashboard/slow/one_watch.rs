@@ -42,21 +42,24 @@ fn in_metrics(page: &str) -> Names {
 }
 
 async fn assert_all_find(db: &Db, expected: &[&'static str]) {
+    let cause: Names = expected.iter().copied().take(1).collect();
     let expected: Names = expected.iter().copied().collect();
     let config = Config::of(&[("shop", db.conninfo(), "")]);
     let print = |args: &[&str]| run(&[args, &["--profile", "jobs"]].concat(), &config.env(), "").out;
     let json = |args: &[&str]| serde_json::from_str::<Value>(&print(args)).unwrap();
     let found = [
         ("status", in_json(&json(&["status", "@shop", "--json"]))),
-        ("check", in_text(&print(&["check", "@shop"]))),
         ("the report", in_text(&print(&["status", "@shop", "--markdown"]))),
         ("metrics --once", in_metrics(&print(&["metrics", "@shop", "--once"]))),
         ("a fleet's status", in_json(&json(&["status", "--fleet", "--json"])["targets"][0]["status"])),
-        ("a fleet's check", in_text(&print(&["check", "--fleet"]))),
         ("a fleet's metrics", in_metrics(&print(&["metrics", "--fleet", "--once"]))),
     ];
     for (output, names) in found {
         assert_eq!(names, expected, "{output}");
+    }
+    // Its line has the cause, which is first here, and no consequence.
+    for target in ["@shop", "--fleet"] {
+        assert_eq!(in_text(&print(&["check", target])), cause, "check {target}");
     }
     let exporter = Exporter::every("1s", db.conninfo(), &["--profile", "jobs"]);
     exporter

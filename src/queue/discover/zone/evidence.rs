@@ -13,6 +13,8 @@ const SKEW: f64 = 120.0;
 const RECENT: f64 = 300.0;
 /// A time that's this far ahead is more than a wrong clock.
 const FUTURE: f64 = 600.0;
+const QUIET_LOOKS: u32 = 3;
+const QUIET_S: f64 = 15.0;
 
 /// All that the looks at one table have shown.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +28,9 @@ pub(super) struct Evidence {
     pub of_open_jobs: Vec<f64>,
     /// The latest time of all looks.
     newest: Option<f64>,
+    /// The looks since then that found no later time, and when that began.
+    quiet_looks: u32,
+    quiet_since: f64,
     /// The offset by which that time was the present when it was first seen.
     present_in: Option<i32>,
     /// Whether the same held for the time before it.
@@ -44,9 +49,10 @@ impl Evidence {
         self.latest = latest;
         let Some(time) = self.latest_in_any_zone() else { return };
         if self.newest.is_some_and(|newest| time <= newest) {
+            self.quiet_looks += 1;
             return;
         }
-        self.newest = Some(time);
+        (self.newest, self.quiet_looks, self.quiet_since) = (Some(time), 0, now);
         let is_present = |offset: &i32| (-RECENT..SKEW).contains(&(time - now - f64::from(*offset)));
         if let Some(offset) = offsets::all().find(is_present) {
             self.keeps_arriving = self.present_in == Some(offset);
@@ -114,6 +120,11 @@ impl Evidence {
     /// The offset by which the newest row was written just now, if that's west of this one. Old rows look the same.
     pub(super) fn hint_west_of(&self, offset: i32) -> Option<i32> {
         self.present_in.filter(|present| *present < offset)
+    }
+
+    /// Whether a watch has already waited for new rows, for longer than a command would.
+    pub(super) fn has_stayed_quiet(&self) -> bool {
+        self.quiet_looks >= QUIET_LOOKS && self.now - self.quiet_since >= QUIET_S
     }
 
     /// Whether one or two more rows could contradict this offset.

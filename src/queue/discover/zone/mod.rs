@@ -117,7 +117,8 @@ async fn look_until(session: &Session, watch: &ZoneWatch, until: Instant) -> Res
         let began = Instant::now();
         let evidence = watch.look(session).await?;
         let Choice::Zone(at) = watch.choice else { return Ok(evidence) };
-        if !evidence.is_worth_waiting(evidence.offsets[at]) || left < BETWEEN_LOOKS {
+        let is_settled = !evidence.is_worth_waiting(evidence.offsets[at]) || evidence.has_stayed_quiet();
+        if is_settled || left < BETWEEN_LOOKS {
             return Ok(evidence);
         }
         sleep(BETWEEN_LOOKS).await;

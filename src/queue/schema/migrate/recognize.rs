@@ -189,11 +189,11 @@ const SIGNS: [&[Sign]; MIGRATIONS.len()] = [
                                             (select '_' || name from own union select '') s(suffix)))",
         ),
     ],
-    // V17
+    // V17. These are the bytes of `postpone`: the constraint's text would wait for a lock on its table.
     &[Other(
         "an audit table that records postponed jobs",
         "exists (select from pg_constraint k join relations r on r.oid = k.conrelid
-                 where r.name = 'actions' and pg_get_constraintdef(k.oid) like '%postpone%')",
+                 where r.name = 'actions' and k.conbin::text like '%112 111 115 116 112 111 110 101%')",
     )],
 ];
 

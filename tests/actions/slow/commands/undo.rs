@@ -212,7 +212,8 @@ async fn an_undo_leaves_a_postponed_job_that_somebody_has_moved_since() {
     let scene = Scene::with_jobs(3).await;
     assert_eq!(scene.job("postpone --queue jobs --all --by 1h --yes").code, 0);
     run(&scene.client, "update pgwake.jobs set run_at = now() + '5 h' where id = 2").await;
-    assert!(scene.undo_first("--yes").out.contains("2 jobs restored"));
+    let undone = scene.undo_first("--yes");
+    assert!(undone.code == 1 && undone.err.contains("2 jobs restored"), "{undone:?}");
     let later = "select string_agg(id::text, ' ') from pgwake.jobs where run_at > now()";
     assert_eq!(ask(&scene.client, later).await.as_deref(), Some("2"));
 }
