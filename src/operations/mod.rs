@@ -379,7 +379,7 @@ impl Operator {
 /// former primary that is now read-only.
 async fn can_write(session: &Session) -> bool {
     let sql = "select current_setting('transaction_read_only') = 'off'";
-    let answer = timeout(Duration::from_secs(2), session.query_one(sql, &[])).await;
+    let answer = timeout(Duration::from_secs(2), session.query_catalog_one(sql, &[])).await;
     matches!(answer, Ok(Ok(row)) if row.field(0).unwrap_or(false))
 }
 

@@ -35,6 +35,8 @@ pub enum Change {
     /// Not of failed jobs.
     RetryCancelled,
     RunNow,
+    /// Of all waiting jobs.
+    Postpone,
     GiveUp,
     Undo,
     Work,

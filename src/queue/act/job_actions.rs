@@ -180,10 +180,13 @@ impl Queue {
     }
 
     pub(crate) fn case_refusal(&self, case: ActionCase) -> Option<String> {
-        if let Some(why) = self.why_read_only() {
+        let refusal = self.case(case).refusal();
+        // A grant wouldn't help. But a guess has other actions once it's saved as a profile.
+        let is_final = refusal.is_some() && self.library_name().is_some();
+        if let Some(why) = self.why_read_only().filter(|_| !is_final) {
             return Some(why);
         }
-        let why = self.case(case).refusal()?;
+        let why = refusal?;
         let which = if case == ActionCase::GiveUpRunning { " a running job" } else { "" };
         Some(format!("cannot {}{which}: {why}", case.action().word()))
     }

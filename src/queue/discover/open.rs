@@ -357,9 +357,6 @@ impl Extras {
     }
 }
 
-/// Among more queues than this, the plans of tiny tables aren't checked.
-const MANY_QUEUES: usize = 16;
-
 /// Queues that are opened together, and what they share.
 struct Batch {
     relations: Vec<String>,
@@ -388,7 +385,7 @@ impl Batch {
 pub(super) async fn open_each(session: &Session, profiles: Vec<Profile>) -> Vec<Result<Queue, QueueError>> {
     let mut opened = Vec::with_capacity(profiles.len());
     for some in profiles.chunks(BATCH) {
-        let batch = Batch::new(some, profiles.len() > MANY_QUEUES);
+        let batch = Batch::new(some, profiles.len() > BATCH);
         let all = join_all(some.iter().map(|p| Queue::open_in(session, p.clone(), &batch))).await;
         for (queue, profile) in all.into_iter().zip(some) {
             opened.push(queue.map_err(|error| error.naming_releases(profile)));

@@ -376,13 +376,17 @@ impl<'a> LayoutSql<'a> {
         update.write_word(JobState::Scheduled);
         let mut action =
             update.into_action("It stays in the queue, and uses no attempt.", "no column can be written");
-        let why = "it has no due time, so the application's claim may not look at that column".to_owned();
-        action.skip.push(SkipRule {
-            when: format!("not ({})", is_set.join(" or ")),
-            why,
-            job: None,
-            only_if: None,
-        });
+        // pgwake's own claims always look at it.
+        if self.shape.schema != "pgwake" {
+            let why =
+                "it has no due time, so the application's claim may not look at that column".to_owned();
+            action.skip.push(SkipRule {
+                when: format!("not ({})", is_set.join(" or ")),
+                why,
+                job: None,
+                only_if: None,
+            });
+        }
         if let Some(key) = key {
             let says = "unique, so it may swallow new requests with its key until it runs".to_owned();
             action.outcomes.push(OutcomeRule { when: format!("({key}) is not null"), says, only_if: None });

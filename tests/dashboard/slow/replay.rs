@@ -267,9 +267,9 @@ fn the_tour_fixes_an_incident_without_a_server() {
     screen.press("\x1b");
     screen.wait("the popup closes", |t| t.contains("K ends it.") && !t.contains("Type 15962 to confirm"));
     step_to(&mut screen, "It only wakes the workers", "woken by NOTIFY");
-    step_to(&mut screen, "r releases the leases", "to confirm");
+    step_to(&mut screen, "r releases the leases", "Release stuck jobs");
     screen.press("\x1b");
-    screen.wait("the popup closes", |t| !t.contains("to confirm"));
+    screen.wait("the popup closes", |t| !t.contains("Release stuck jobs"));
     step_to(&mut screen, "w starts a worker", "Start a worker in this program");
     screen.press("\x1b");
     screen.wait("the popup closes", |t| !t.contains("Start a worker in this program"));

@@ -1858,7 +1858,7 @@ with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token,
          (t."locked_by")::text as pgwake_holder, (t."locked_until")::timestamptz as pgwake_until, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as pgwake_due,
          (t."attempts"::int8)::int8 as pgwake_attempts, coalesce((t."job_type")::text, '') as pgwake_kind, null::text as pgwake_queue,
-         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, case when (not (t."run_at" is not null)) then 0 end as pgwake_skip, null::int as pgwake_outcome, pgwake_new_due, pgwake_local_due
+         t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as pgwake_version, null::int as pgwake_skip, null::int as pgwake_outcome, pgwake_new_due, pgwake_local_due
   from "pgwake"."jobs" t,
     lateral (select ($9::jsonb ->> (t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '')))::timestamptz) pgwake_plan(pgwake_new_due),
     lateral (select pgwake_new_due) pgwake_local(pgwake_local_due)

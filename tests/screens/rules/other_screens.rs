@@ -84,7 +84,6 @@ fn while_all_is_well_a_section_of_the_page_shrinks_only_for_another_that_grows()
                 {
                     let (was, is) = (heights(before), heights(after));
                     let has_grown = (0..3).any(|at| is[at] > was[at]);
-                    // More workers get lower graphs, which may take fewer lines.
                     assert!(has_grown || is[1..] == was[1..], "\n{before}\n{after}");
                     compared += 1;
                 }

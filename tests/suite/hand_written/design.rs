@@ -306,6 +306,7 @@ impl Design {
             (Change::Release, self.marks_running),
             (Change::Retry, self.has_state(State::Failed)),
             (Change::RunNow, self.has_state(State::Scheduled)),
+            (Change::Postpone, self.due == DueTime::Always),
             (Change::GiveUp, stops),
             (Change::Undo, stops),
             (Change::Work, self.key != Key::None),

@@ -53,7 +53,7 @@ async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Chang
         Change::Retry | Change::RetryCancelled => (JobAction::Retry, "retry"),
         Change::RunNow => (JobAction::RunNow, "run-now"),
         Change::GiveUp => (JobAction::GiveUp, "give-up"),
-        Change::Undo | Change::Work => panic!("{change:?} names no jobs"),
+        Change::Postpone | Change::Undo | Change::Work => panic!("{change:?} names no jobs"),
     };
     let live = change == Change::Release;
     let all = JobMatch { live, ..JobMatch::default() };
@@ -162,37 +162,45 @@ async fn give_up_and_undo(exam: &Exam<'_>) {
     has_changed(exam, "the undo", &exam.rows, &[], &[]).await;
 }
 
-const POSTPONES: [&str; 9] = [
-    "jobs",
-    "outbox",
-    "graphile-worker",
-    "pg-boss",
-    "pg-boss-9",
-    "oban",
-    "river",
-    "procrastinate",
-    "delayed-job",
-];
+/// With their older releases and variants.
+const POSTPONES: [&str; 8] =
+    ["jobs", "outbox", "graphile-worker", "pg-boss", "oban", "river", "procrastinate", "delayed-job"];
 
 /// Six waiting jobs are due later than in ten hours.
 async fn postpone_and_undo(exam: &Exam<'_>) {
     let table = exam.table;
-    let is_allowed =
-        table.built_in.map_or(table.changes.contains(&Change::RunNow), |name| POSTPONES.contains(&name));
+    let is_allowed = match table.built_in {
+        Some(name) => POSTPONES.iter().any(|library| name.starts_with(library)),
+        None => table.changes.contains(&Change::Postpone),
+    };
+    let before = table.rows().await;
     let ran = table.run(&["job", "postpone", "--all", "--by", "10h", "--yes"]);
     let what = format!("a postponement: {ran:?}");
+    let after = table.rows().await;
+    let waits = |job: &Job| {
+        job.state.waits() && before.get(&job.order_no).is_some_and(|row| row.state == job.state.word())
+    };
+    let jobs = table.jobs(|job| waits(job) && job.due < table.story.minutes_ago(-600));
+    let mut orders: Vec<i64> = jobs.iter().map(|job| job.order_no).collect();
     if !is_allowed {
-        exam.expect(ran.code == 1 && ran.err.contains("postpone"), || format!("no refusal of {what}"));
-        return has_changed(exam, &what, &exam.rows, &[], &[]).await;
+        // Where only jobs that were put off have a due time, those may move.
+        let may_move = table.built_in.is_none() && table.changes.contains(&Change::RunNow);
+        let has_moved = |job: &&&Job| {
+            (job.is_retry() || job.state == State::Scheduled)
+                && after[&job.order_no] != before[&job.order_no]
+        };
+        orders = jobs.iter().filter(|job| may_move && has_moved(job)).map(|job| job.order_no).collect();
+        let why = if may_move { "it has no due time" } else { "postpone" };
+        exam.expect(ran.code == 1 && ran.err.contains(why), || format!("no refusal of {what}"));
     }
-    let is_due_sooner = |job: &Job| job.state.waits() && job.due < table.story.minutes_ago(-600);
-    let jobs = table.jobs(|job| is_due_sooner(job) && table.records(job, Fact::Due));
-    let orders: Vec<i64> = jobs.iter().map(|job| job.order_no).collect();
-    has_changed(exam, &what, &exam.rows, &orders, &["scheduled"]).await;
+    has_changed(exam, &what, &before, &orders, &["scheduled"]).await;
+    if orders.is_empty() {
+        return;
+    }
     let said = exam.json(&["job", "--list", "--state", "scheduled"]);
-    for job in jobs {
-        let entry =
-            items(&said).iter().find(|entry| entry["id"] == exam.id(job)).cloned().unwrap_or_default();
+    for job in jobs.iter().filter(|job| orders.contains(&job.order_no)) {
+        let id = &after[&job.order_no].id;
+        let entry = items(&said).iter().find(|entry| entry["id"] == **id).cloned().unwrap_or_default();
         let due = serde_json::from_value::<DateTime<Utc>>(entry["due"].clone()).ok();
         let minutes = due.map(|due| (due - Utc::now()).num_minutes());
         exam.expect(matches!(minutes, Some(590..=600)), || {
@@ -207,7 +215,7 @@ async fn postpone_and_undo(exam: &Exam<'_>) {
     }
     let undone = undo(&ran.err);
     exam.expect(undone.code == 0, || format!("the undo of a postponement fails: {undone:?}"));
-    has_changed(exam, "the undo of a postponement", &exam.rows, &[], &[]).await;
+    has_changed(exam, "the undo of a postponement", &before, &[], &[]).await;
 }
 
 /// The worker that's gone comes first, so that its release could take the other's leases by mistake.

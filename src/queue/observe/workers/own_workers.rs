@@ -67,5 +67,5 @@ fn worker(row: &Row) -> Result<WorkerRow, Error> {
 }
 
 pub async fn server_now(session: &Session) -> Result<DateTime<Utc>, Error> {
-    session.query_one("select clock_timestamp()", &[]).await?.field(0)
+    session.query_catalog_one("select clock_timestamp()", &[]).await?.field(0)
 }

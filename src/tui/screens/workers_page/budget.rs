@@ -55,7 +55,7 @@ impl Budget {
         if has_graphs && workers > 0 {
             // A small window keeps half of its spare lines for the details.
             let spare = if height >= DETAILS_FROM { budget.left } else { budget.left / 2 };
-            budget.shares[WORKERS].list += budget.take((spare / workers).min(TALLEST - 1) * workers);
+            budget.shares[WORKERS].list += budget.take(spare.min((TALLEST - 1) * workers));
         }
         budget
     }

@@ -15,7 +15,7 @@ use pgwake::queue::{migrate, migrations};
 const CHECK: &str = "23514";
 
 /// The schema version after the newest migration.
-const NEWEST: i64 = 16;
+const NEWEST: i64 = 17;
 
 const TABLES: &str = "select string_agg(c.relname, ' ' order by c.relname) from pg_class c
     where c.relnamespace = 'pgwake'::regnamespace and c.relkind = 'r' and c.relname <> 'schema_history'";

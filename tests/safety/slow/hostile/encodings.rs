@@ -282,7 +282,7 @@ async fn escape_sequences_in_notifications_and_session_names_are_not_printed() {
     // A wake-up leaves the screen after a few seconds, so they keep coming.
     wait_until("a wake-up on the screen", DEADLINE, async || {
         shop.client.execute("select pg_notify('shop', $1)", &[&evil]).await.unwrap();
-        screen.text().lines().any(|line| line.starts_with("│ wake-ups") && line.contains('↓')).then_some(())
+        screen.text().lines().any(|line| line.starts_with("│ last ") && line.contains('↓')).then_some(())
     })
     .await;
     screen.press("q");

@@ -122,9 +122,9 @@ async fn the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns() {
             "{}: {job}",
             library.name
         );
-        // Hangfire's due schedule is also an overdue job, and that pages.
+        // Hangfire's due schedule is also an overdue job, and that pages. The line has only the cause of both.
         if library.name == "hangfire" {
-            assert!(ran[1].code == 2 && ran[1].out.contains("is missing (report)"), "{:?}", ran[1]);
+            assert!(ran[1].code == 2 && ran[1].out.contains("overdue: 1 job"), "{:?}", ran[1]);
             continue;
         }
         assert_eq!(ran[1].code, i32::from(library.is_stated), "{}: {:?}", library.name, ran[1]);
