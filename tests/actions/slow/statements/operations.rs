@@ -207,3 +207,23 @@ async fn operations_work_again_once_the_server_is_writable() {
     let preview = operator.preview(&pause).await.unwrap();
     assert!(operator.run(&preview).await.unwrap().ok);
 }
+
+#[tokio::test]
+async fn a_second_release_sees_new_leases_and_a_change_of_the_catalog() {
+    let (db, session, queue) = with_queue("jobs").await;
+    let client = db.connect().await;
+    fill(&session, &queue, 3).await;
+    let (mut operator, _) = operator(&db);
+    for leases in [1, 2] {
+        claim(&session, &queue, "dead", 1, LONG).await;
+        let live = Which::All(JobMatch { live: true, ..JobMatch::default() });
+        assert_eq!(look(&mut operator, JobAction::Release, live).await.jobs.len(), leases);
+    }
+    // The queue as it was opened would write to this table.
+    run(&client, "drop table pgwake.releases").await;
+    run(&client, "update pgwake.jobs set locked_until = now() - interval '1 h' where status = 'running'")
+        .await;
+    let preview = look(&mut operator, JobAction::Release, all()).await;
+    let ended = operator.run(&preview).await.unwrap();
+    assert!(ended.ok && ended.text.starts_with("2 jobs released"), "{}", ended.text);
+}
