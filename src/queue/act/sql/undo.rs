@@ -124,7 +124,9 @@ impl LibraryBuilder<'_> {
                 key.join(", ")
             );
             address += ", 'key', f.new_key, 'left', f.new_place";
-            rows = "target t join freed f on f.old_place = t.pgwake_at and f.old_part = t.pgwake_part";
+            // The planner expects a row or two, and would compare each job with each. It can't do that in a full join.
+            rows = "target t full join freed f on f.old_place = t.pgwake_at and f.old_part = t.pgwake_part\n  \
+                    where f.old_place is not distinct from t.pgwake_at";
         }
         let saved = fill!(
             "undo/saved.sql",
