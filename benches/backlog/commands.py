@@ -129,7 +129,7 @@ class Site:
         self.database.environment["XDG_STATE_HOME"] = str(self.folder)
 
     def time_command(self, program: Path, step: Step) -> float:
-        file = max(self.folder.glob("pgwake/*.undo"), default=None)
+        file = max(self.folder.glob("pgwake/given-up-*.undo"), default=None)
         words = step.words.format(flood=self.flood, file=file).split()
         began = time.monotonic()
         process = self.database.start("timed", [str(program), *words, *self.arguments], WATCHER)

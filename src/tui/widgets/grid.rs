@@ -173,6 +173,8 @@ impl<R: Row> Grid<'_, R> {
         let is_low = |row: &R| low < tall && graphs.as_ref().is_some_and(|it| (it.is_empty)(row));
         let lows = self.rows.iter().filter(|row| is_low(row)).count();
         let high = if lows > 0 { row_height(len - lows, area.height - lows as u16 * low) } else { tall };
+        let taken = lows as u16 * low + (len - lows).min(1_000) as u16 * high;
+        let mut odd_lines = if tall > 1 { area.height.saturating_sub(taken) } else { 0 };
         let mut y = area.y;
         for (i, row) in self.rows.iter().enumerate().skip(top).take(rows) {
             let lines = wrapped.as_ref().map_or(&[][..], |(lines, _)| &lines[i]);
@@ -182,7 +184,10 @@ impl<R: Row> Grid<'_, R> {
                 paint::draw_rule(buf, Rect::new(area.x - 2, y, area.width + 4, 1), ui.style(Role::Border));
             }
             y += own_rule;
-            let height = (lines.len() as u16).max(if is_low(row) { low } else { high } - own_rule);
+            let odd_line = u16::from(odd_lines > 0 && !is_low(row));
+            odd_lines -= odd_line;
+            let share = if is_low(row) { low } else { high + odd_line };
+            let height = (lines.len() as u16).max(share - own_rule);
             let at_cursor = i == selection.row();
             let selected = at_cursor && selection.key().is_some();
             let mark = match (selected, at_cursor && selection.is_gone()) {
@@ -274,6 +279,10 @@ impl<R: Row> Grid<'_, R> {
                 }
                 _ => lines.push(pair.into()),
             }
+        }
+        // Padding that doesn't fit would read as a figure that's cut.
+        for (text, _) in lines.iter_mut().filter_map(|line| line.last_mut()) {
+            text.truncate(text.trim_end().len());
         }
         paint::draw_lines(buf, area, &lines);
     }

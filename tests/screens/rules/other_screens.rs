@@ -125,3 +125,25 @@ fn events_name_no_alert_and_dont_warn_of_a_worker_that_came_or_left() {
         }
     }
 }
+
+/// Leases come and go, so a single frame may have more.
+#[test]
+fn while_jobs_flow_a_quarter_of_the_rows_at_most_is_blank() {
+    let mut too_blank = Vec::new();
+    for film in FILMS.iter() {
+        for key in ["2", "3", "4", "5", "6"] {
+            let mut frames = frames_of(film, key);
+            frames.retain(|it| it.lines.len() == 36 && it.title() == "healthy" && it.running > Some(0));
+            // A recording has the workers' steps only from when somebody opened their screen.
+            frames.retain(|it| it.places("since this screen was opened").is_empty());
+            let blank = |frame: &Frame| {
+                frame.lines.iter().filter(|line| line.trim_matches(['│', ' ']).is_empty()).count()
+            };
+            frames.sort_by_key(|frame| blank(frame));
+            if let Some(usual) = frames.get(frames.len() / 2).filter(|frame| blank(frame) > 9) {
+                too_blank.push(format!("{} {key}: {}\n{usual}", film.name, blank(usual)));
+            }
+        }
+    }
+    assert!(too_blank.is_empty(), "{}", too_blank.join("\n"));
+}

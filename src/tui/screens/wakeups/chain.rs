@@ -29,6 +29,13 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, listeners: &Listene
     };
     let is_unanswered = links.missing == Some(Break::Unanswered);
     let mut listening = listeners.describe_count();
+    // The sessions of pgwake's own workers aren't among the listeners.
+    let reporting = ui.app.sample().filter(|it| it.workers.current().is_some_and(|all| !all.is_empty()));
+    if let Some(alive @ 1..) = reporting.and_then(|it| it.workers_alive().current().copied())
+        && !listeners.are_any_there()
+    {
+        listening = format!("{alive} alive");
+    }
     if is_unanswered {
         listening = if listeners.are_any_there() { "none answers" } else { "none" }.to_owned();
     }

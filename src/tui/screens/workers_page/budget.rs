@@ -8,8 +8,10 @@ pub(super) const HEADS: u16 = 1;
 /// The three headings, and the time axis.
 const BORDERS: u16 = 4;
 const FEW_ROWS: u16 = 3;
-const FEW_DETAILS: u16 = 6;
-const TALLEST: u16 = 12;
+const FEW_DETAILS: u16 = 3;
+/// While there's a problem, a row has more to say.
+const MORE_DETAILS: u16 = 6;
+const TALLEST: u16 = 16;
 const DETAILS_FROM: u16 = 27;
 /// The place of its section.
 const WORKERS: usize = 1;
@@ -34,7 +36,7 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    pub(super) fn of(height: u16, wants: [Wants; 3], has_graphs: bool) -> Self {
+    pub(super) fn of(height: u16, wants: [Wants; 3], has_graphs: bool, has_problem: bool) -> Self {
         let nothing = Share { list: 0, footnotes: 0 };
         let mut budget = Self { shares: [nothing; 3], left: height.saturating_sub(BORDERS) };
         let few = HEADS + FEW_ROWS;
@@ -46,7 +48,9 @@ impl Budget {
             }
         }
         budget.grow(wants, |_| few.max(height / 4));
-        budget.take(if height >= DETAILS_FROM { FEW_DETAILS } else { 0 });
+        if height >= DETAILS_FROM {
+            budget.take(if has_problem { MORE_DETAILS } else { FEW_DETAILS });
+        }
         budget.grow(wants, |it| if it.has_focus { u16::MAX } else { 0 });
         let missing = wants[WORKERS].list - budget.shares[WORKERS].list;
         budget.shares[WORKERS].list += budget.take(missing);

@@ -39,13 +39,16 @@ pub(super) fn section(ui: Ui<'_>, cells: u16) -> Section {
     }
 }
 
+pub(super) fn has_problem(ui: Ui<'_>) -> bool {
+    ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet())
+}
+
 /// Short jobs come and go, so the room follows the most leases so far, in steps.
 fn kept_rows(ui: Ui<'_>) -> usize {
     const STEP: usize = 3;
     let table = ui.app.table(List::Leases);
-    let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());
     let was_any_held = ui.app.queue().is_some_and(|it| it.row_history.holders.was_any_busy(EMPTY_FOR_S));
-    if table.most_rows == 0 || table.total == 0 && has_problem && !was_any_held {
+    if table.most_rows == 0 || table.total == 0 && has_problem(ui) && !was_any_held {
         return 0;
     }
     table.most_rows.next_multiple_of(STEP)

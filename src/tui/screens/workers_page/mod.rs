@@ -37,7 +37,12 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let room = area.width.saturating_sub(FRAME);
     let graph_cells = graph_cells(ui, room);
     let sections = [leases::section(ui, room), workers::section(ui), sessions::section(ui)];
-    let budget = Budget::of(area.height, sections.each_ref().map(|it| it.wants(ui, room)), graph_cells > 0);
+    let budget = Budget::of(
+        area.height,
+        sections.each_ref().map(|it| it.wants(ui, room)),
+        graph_cells > 0,
+        leases::has_problem(ui),
+    );
     let frame = Rect { height: budget.frame_height().min(area.height), ..area };
     let mut page = Sections::draw(ui, buf, frame, graph_cells);
     for (section, share) in sections.into_iter().zip(budget.shares) {
