@@ -36,8 +36,7 @@ impl Channel {
         if let Some(name) = facts.all_channels().next() {
             title = vec![ui.piece(format!("Channel {}", clean(name)), Role::Title)];
             title.push(ui.piece(format!(" · {}", source(ui, facts)), Role::Dim));
-            let others =
-                Vec::from_iter(facts.all_channels().filter(|other| *other != name).map(clean));
+            let others = Vec::from_iter(facts.all_channels().filter(|other| *other != name).map(clean));
             if !others.is_empty() {
                 title.push(ui.piece(format!(" · also {}", others.join(", ")), Role::Dim));
             }
