@@ -183,7 +183,7 @@ impl Queue {
         let refusal = self.case(case).refusal();
         // A grant wouldn't help. But a guess has other actions once it's saved as a profile.
         let is_final = refusal.is_some() && self.library_name().is_some();
-        if let Some(why) = self.why_read_only().filter(|_| !is_final) {
+        if !is_final && let Some(why) = self.why_read_only() {
             return Some(why);
         }
         let why = refusal?;

@@ -298,6 +298,33 @@ async fn very_late_is_helped_by_postpone() {
     puts_the_flood_aside("-3 h", " late", "▶✖").await;
 }
 
+#[tokio::test]
+async fn a_flood_in_an_outbox_is_given_up_and_never_postponed() {
+    let flood = "insert into pgwake.outbox (topic, created_at)
+                 select 'mail', now() - interval '4 min' from generate_series(1, 3000)";
+    let scene = Scene::own(&[flood.to_owned()]).await;
+    let work = [
+        "work",
+        "-d",
+        scene.db.conninfo(),
+        "--queue",
+        "outbox",
+        "--concurrency",
+        "1",
+        "--",
+        "sleep",
+        "1.5",
+    ];
+    let _worker = Screen::start(&work, &[], (80, 24));
+    scene.until("exists (select from pgwake.outbox where status = 'SENT')").await;
+    let mut screen = scene.dashboard_with(&["--queue", "outbox"]);
+    ask_with_first_key(&mut screen, "job is late", "x give up");
+    let text = screen.wait_for(" ready jobs of type mail");
+    let jobs = text.split(" ready jobs of type mail").next().unwrap().rsplit(' ').next().unwrap();
+    screen.press(&format!("{jobs}\r"));
+    scene.until("not exists (select from pgwake.outbox where status = 'PENDING')").await;
+}
+
 async fn with_oban_jobs(state: &str, attempt: u32) -> Scene {
     let rows = format!(
         "delete from oban_jobs;
