@@ -165,3 +165,51 @@ fn another_programs_listener_has_no_row() {
     let shown = rows(&app, (120, 36), end()).concat();
     assert!(shown.contains("mailer") && !shown.contains("PostgREST"), "{shown}");
 }
+
+/// Wake-ups after ten seconds of such samples. No worker reports, and the channel is only a default.
+fn unheard(sample: impl Fn(u64) -> Sample) -> Vec<String> {
+    let (mut app, mut server) = (connected(setup()), server());
+    server.queues[0].is_channel_assumed = true;
+    send(&mut app, 0.3, Message::Link(Link::Up(Box::new(server))));
+    for second in END - 10..=END {
+        let mut sample = sample(second);
+        sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+        send(&mut app, second as f64, Message::Sample(Box::new(sample)));
+    }
+    press(&mut app, Key::Char('6'));
+    rows(&app, (120, 36), end())
+}
+
+#[test]
+fn a_wait_is_bounded_and_workers_poll_only_if_jobs_are_seen_to_be_claimed() {
+    let idle = unheard(quiet);
+    assert!(row(&idle, "Wait of a new job").contains(" —  no job is seen"), "{idle:#?}");
+    assert!(!idle.concat().contains("poll") && !idle.concat().contains("0ms"), "{idle:#?}");
+
+    let unclaimed = unheard(|second| {
+        let mut sample = quiet(second);
+        sample.counts.ready = Reading::exact(1, sample.taken_at);
+        sample.vitals.oldest_ready = Reading::exact(Some((second + 12 - END) as f64), sample.taken_at);
+        sample
+    });
+    assert!(row(&unclaimed, "Wait of a new job").contains(" ≥12s "), "{unclaimed:#?}");
+
+    let worked = unheard(|second| {
+        let mut sample = quiet(second);
+        sample.flow.arrived = Reading::exact(2.0, sample.taken_at);
+        sample.flow.done = Reading::exact(2.0, sample.taken_at);
+        sample
+    });
+    assert!(row(&worked, "Wait of a new job").contains(" under 1s "), "{worked:#?}");
+    row(&worked, "so the workers probably poll");
+}
+
+#[test]
+fn pgwakes_own_workers_count_as_listening_by_their_reports() {
+    let mut app = connected(setup());
+    send(&mut app, END as f64, Message::Sample(Box::new(flowing(END, 3.0, 3.0, 0))));
+    press(&mut app, Key::Char('6'));
+    let shown = rows(&app, (120, 36), end());
+    let names = shown.iter().position(|line| line.contains("workers listening")).unwrap();
+    assert!(shown[names + 1].contains(" 2 alive "), "{shown:#?}");
+}

@@ -207,3 +207,20 @@ fn a_key_acts_on_the_row_that_was_on_the_screen() {
     assert!(matches!(&opened[..], [Intent::Job { id, .. }] if id == "1508"), "{opened:?}");
     assert_eq!(keys(&mut overtaken_by_a_sample(), "r"), [], "it releases no other job instead");
 }
+
+#[test]
+fn spare_lines_go_to_the_details_while_no_worker_has_anything_to_draw() {
+    let lines_of_workers = |has_jobs: bool| {
+        let mut app = connected(setup());
+        for second in END - 5..=END {
+            let leases = has_jobs.then(|| lease(second, second, "mail-worker-3", 0, 60));
+            show(&mut app, second, Vec::from_iter(leases));
+        }
+        keys(&mut app, "4");
+        let borders = borders(&app);
+        borders[2] - borders[1] - 1
+    };
+    // The column heads and two workers.
+    assert_eq!(lines_of_workers(false), 3);
+    assert!(lines_of_workers(true) > 12);
+}

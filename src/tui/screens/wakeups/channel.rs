@@ -2,8 +2,10 @@
 
 use chrono::TimeDelta;
 
+use super::heard::has_lately;
 use crate::config::keys::Action;
 use crate::diagnosis::describe_links;
+use crate::diagnosis::series::Curve;
 use crate::model::{ListenState, QueueFacts};
 use crate::text::{clean, list_names};
 use crate::tui::paint::Piece;
@@ -62,6 +64,10 @@ fn source(ui: Ui<'_>, facts: &QueueFacts) -> String {
 fn why_silent(ui: Ui<'_>, facts: &QueueFacts) -> Option<String> {
     let world = ui.app.world();
     let poll = format!("poll{}", poll_interval(ui).unwrap_or_default());
+    let is_worked = ui.app.queue().is_some_and(|queue| !queue.roster().clients.is_empty())
+        || !ui.app.workers().is_empty()
+        || has_lately(ui, Curve::Claimed);
+    let probably = if is_worked { format!(", so the workers probably {poll}") } else { String::new() };
     if let Some(possible) = facts.possible_channels.as_ref().filter(|_| !world.knows_channel(facts)) {
         let key = ui.app.keys().key_text(Action::Table);
         if !possible.is_empty() {
@@ -72,7 +78,7 @@ fn why_silent(ui: Ui<'_>, facts: &QueueFacts) -> Option<String> {
         }
         if facts.channel.is_none() {
             return Some(format!(
-                "No session is seen to use a channel, so the workers probably {poll}. Press {key} to name one."
+                "No session is seen to use a channel{probably}. Press {key} to name one."
             ));
         }
     }
@@ -84,7 +90,7 @@ fn why_silent(ui: Ui<'_>, facts: &QueueFacts) -> Option<String> {
             Some("pgwake can't hear wake-ups on this connection. Events says why.".to_owned())
         }
         ListenState::Up { .. } if !world.knows_channel(facts) => {
-            Some(format!("No wake-up has come on {channel}, so these workers probably {poll}."))
+            Some(format!("No wake-up has come on {channel}{probably}."))
         }
         _ => None,
     }

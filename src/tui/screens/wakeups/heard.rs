@@ -1,5 +1,7 @@
 //! What pgwake sees of a queue whose workers report nothing: the chain, its figures and the listeners, on one time axis.
 
+use std::time::Duration;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -126,6 +128,12 @@ struct Wait {
     note: String,
 }
 
+/// Whether a rate was above 0 in the span of a bound.
+pub(super) fn has_lately(ui: Ui<'_>, curve: Curve) -> bool {
+    let (span, now) = (Duration::from_secs(BOUND_SPAN_S), ui.app.shown_now(ui.now).mono);
+    ui.app.series().and_then(|series| series.mean(curve, span, now)).is_some_and(|rate| rate > 0.0)
+}
+
 /// By the leases that pgwake has seen, or else a bound by the oldest job of each sample. `None` if the table dates no job.
 fn describe_wait(ui: Ui<'_>) -> Option<Wait> {
     let (queue, sample) = ui.app.queue().zip(ui.app.sample())?;
@@ -133,8 +141,15 @@ fn describe_wait(ui: Ui<'_>) -> Option<Wait> {
     if seen.p50.is_some() {
         return Some(Wait { figure: millis(seen.p50), note: format!("p95 {}", millis(seen.p95)) });
     }
-    if let Some(oldest_s) = sample.vitals.oldest_ready.value()?.filter(|s| *s > BOUND_SPAN_S as f64) {
-        return Some(Wait { figure: format!("≥{}", whole_seconds(oldest_s)), note: String::new() });
+    let has_claims = has_lately(ui, Curve::Claimed);
+    match *sample.vitals.oldest_ready.value()? {
+        Some(oldest_s) if oldest_s > BOUND_SPAN_S as f64 || !has_claims => {
+            return Some(Wait { figure: format!("≥{}", whole_seconds(oldest_s)), note: String::new() });
+        }
+        None if !has_claims && !has_lately(ui, Curve::Arrived) => {
+            return Some(Wait { figure: "—".to_owned(), note: "no job is seen".to_owned() });
+        }
+        _ => {}
     }
     let lately =
         figures::Axis::with_span(ui, BOUND_SPAN_S, BOUND_SPAN_S as u16).read(ui, Curve::OldestReady);

@@ -16,6 +16,7 @@ use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen};
 use crate::tui::widgets::column_widths::least_room;
+use crate::tui::widgets::figures::Axis;
 use crate::tui::widgets::reading::title_note;
 use crate::tui::widgets::rows::Rows;
 use crate::tui::{Role, Ui, panes};
@@ -40,7 +41,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let budget = Budget::of(
         area.height,
         sections.each_ref().map(|it| it.wants(ui, room)),
-        graph_cells > 0,
+        graph_cells > 0 && workers::has_bars(ui, Axis::new(ui, graph_cells)),
         leases::has_problem(ui),
     );
     let frame = Rect { height: budget.frame_height().min(area.height), ..area };

@@ -13,8 +13,8 @@ use crate::tui::paint::Piece;
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::figures::Picture;
-use crate::tui::widgets::figures::row_graphs::{self, Subject};
+use crate::tui::widgets::figures::row_graphs::{self, RowGraph, Subject};
+use crate::tui::widgets::figures::{Axis, Picture};
 use crate::tui::widgets::grid::{self, Graphs, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::lease::{
     behind_lock, expiry, held_text, last_claim_text, sampled_at, worker_state,
@@ -56,15 +56,23 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, place: Picture, empty: (String,
     let graphs = Graphs {
         area: place.graphs,
         draw: &|buf, area, line: &WorkerLine| {
-            let bars = row_graphs::of_holder(ui, place.axis, Subject::One(&line.name));
-            row_graphs::draw(ui, buf, area, place.axis, bars)
+            row_graphs::draw(ui, buf, area, place.axis, graph_of(ui, place.axis, line))
         },
         may_grow: true,
-        is_empty: &|_| false,
+        is_empty: &|line| graph_of(ui, place.axis, line).is_empty(),
     };
     let mark = |line: &WorkerLine| ui.app.worker_mark(&line.name);
     let look = Look { mark: Some(&mark), wrapped: None, graphs: Some(graphs) };
     grid.draw(ui, buf, place.texts, look, |line, w| row(ui, line, w));
+}
+
+fn graph_of(ui: Ui<'_>, axis: Axis, line: &WorkerLine) -> RowGraph {
+    row_graphs::of_holder(ui, axis, Subject::One(&line.name))
+}
+
+/// Whether any worker's graph has a bar.
+pub(super) fn has_bars(ui: Ui<'_>, axis: Axis) -> bool {
+    ui.app.workers().iter().any(|line| !graph_of(ui, axis, line).is_empty())
 }
 
 pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {

@@ -35,7 +35,8 @@ pub(in crate::tui) fn draw_waits(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis:
     let unit = if scale(&waits_ms) > 60e3 { 60e3 } else { 1.0 };
     let waits = Vec::from_iter(waits_ms.iter().map(|ms| Some((*ms)? / unit)));
     let top = draw_values(ui, buf, area, &waits)?;
-    Some(if unit > 1.0 { format!("{top:.0}m") } else { millis(Some(top)) })
+    let has_waits = waits.iter().flatten().any(|wait| *wait > 0.0);
+    has_waits.then(|| if unit > 1.0 { format!("{top:.0}m") } else { millis(Some(top)) })
 }
 
 fn draw_values(ui: Ui<'_>, buf: &mut Buffer, area: Rect, values: &[Option<f64>]) -> Option<f64> {
