@@ -245,13 +245,19 @@ pub(in crate::queue) async fn find_missing(
     if trials.is_empty() {
         return Ok(missing);
     }
-    let trials = trials.iter().filter(|(figure, _)| !missing.has(*figure));
-    let plans = try_join_all(trials.map(async |(figure, trial)| {
-        let plan = trial.plan(session, AS_MONITOR, CAPPED_COUNT).await?;
-        Ok::<_, Error>((*figure, plan))
-    }))
-    .await;
-    let plans = match plans {
+    let trials = Vec::from_iter(trials.iter().filter(|(figure, _)| !missing.has(*figure)));
+    let plans = async {
+        // Behind a lock, each plan would wait for its own time limit.
+        if let Some((_, first)) = trials.first().filter(|_| session.lock_timeouts() > 0) {
+            first.plan(session, AS_MONITOR, CAPPED_COUNT).await?;
+        }
+        try_join_all(trials.iter().map(async |(figure, trial)| {
+            let plan = trial.plan(session, AS_MONITOR, CAPPED_COUNT).await?;
+            Ok::<_, Error>((*figure, plan))
+        }))
+        .await
+    };
+    let plans = match Box::pin(plans).await {
         // A locked table mustn't keep the queue from opening, because the lock is only reported for open queues.
         Err(e) if !e.is_session_lost() && matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
             return Ok(MissingFigures { is_unchecked: true, ..missing });

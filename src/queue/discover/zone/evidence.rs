@@ -16,6 +16,9 @@ const FUTURE: f64 = 600.0;
 const QUIET_LOOKS: u32 = 3;
 const QUIET_S: f64 = 15.0;
 
+/// After so many looks in a row that failed, as behind a lock, the next one will hardly show a new row.
+const FAILED_LOOKS: u32 = 3;
+
 /// All that the looks at one table have shown.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Evidence {
@@ -35,6 +38,8 @@ pub(super) struct Evidence {
     present_in: Option<i32>,
     /// Whether the same held for the time before it.
     keeps_arriving: bool,
+    /// The last looks that couldn't read the rows.
+    failed_looks: u32,
 }
 
 impl Evidence {
@@ -45,6 +50,7 @@ impl Evidence {
             *self = Self::default();
         }
         (self.now, self.offsets) = (now, offsets);
+        self.failed_looks = if latest.is_some() { 0 } else { self.failed_looks.saturating_add(1) };
         let Some(latest) = latest else { return };
         self.latest = latest;
         let Some(time) = self.latest_in_any_zone() else { return };
@@ -129,6 +135,39 @@ impl Evidence {
 
     /// Whether one or two more rows could contradict this offset.
     pub(super) fn is_worth_waiting(&self, offset: i32) -> bool {
-        !self.keeps_arriving && (self.newest.is_none() || self.hint_west_of(offset).is_some())
+        self.failed_looks < FAILED_LOOKS
+            && !self.keeps_arriving
+            && (self.newest.is_none() || self.hint_west_of(offset).is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: f64 = 1_800_000_000.0;
+
+    #[test]
+    fn nobody_waits_for_rows_that_cant_be_read() {
+        let mut evidence = Evidence::default();
+        for (rows, is_worth_waiting) in
+            [(None, true), (None, true), (None, false), (Some(Vec::new()), true)]
+        {
+            evidence.add(NOW, vec![0], rows);
+            assert_eq!(evidence.is_worth_waiting(0), is_worth_waiting);
+        }
+    }
+
+    #[test]
+    fn a_table_has_stayed_quiet_after_a_quarter_of_a_minute_without_a_new_row() {
+        let mut evidence = Evidence::default();
+        let mut is_quiet_at = |second: u32, newest: f64| {
+            evidence.add(NOW + f64::from(second), vec![0], Some(vec![newest]));
+            evidence.has_stayed_quiet()
+        };
+        for second in 0..20 {
+            assert_eq!(is_quiet_at(second, NOW - 3_600.0), second >= 15, "{second}");
+        }
+        assert!(!is_quiet_at(20, NOW - 3_580.0));
     }
 }
