@@ -135,6 +135,8 @@ struct Inner {
     had_workers_table: bool,
     /// False for a view or a foreign table.
     has_pages: bool,
+    /// With the children of inheritance, at any depth.
+    partitions: u32,
     types: sql::Types,
     completed: discover::Completed,
     schema_version: discover::SchemaVersion,

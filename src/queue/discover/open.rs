@@ -197,6 +197,7 @@ struct Table {
     is_sql_ascii: bool,
     /// Whether the statistics say that the table has too few rows to need an index.
     is_tiny: bool,
+    partitions: u32,
 }
 
 impl Table {
@@ -218,6 +219,7 @@ impl Table {
             may_delete: row.field(6)?,
             is_sql_ascii: row.field(8)?,
             is_tiny: row.field(10)?,
+            partitions: row.field::<i64>(11)?.try_into().unwrap_or(u32::MAX),
         };
         match table.problem(&row, profile)? {
             Some(problem) => Err(QueueError::Problem { queue: profile.name.clone(), problem }),
@@ -420,6 +422,10 @@ impl Queue {
         Ok(())
     }
 
+    pub(crate) fn partitions(&self) -> u32 {
+        self.inner.partitions
+    }
+
     /// Whether another session may use it, as far as rows decide that. The catalog is the caller's concern.
     pub(crate) async fn still_fits_rows(&self, session: &Session) -> bool {
         let Inner { library, index_schema, schema_version, missing, .. } = &*self.inner;
@@ -542,6 +548,7 @@ impl Queue {
             is_view,
             had_workers_table: extras.has_workers,
             has_pages,
+            partitions: table.partitions,
             types,
             completed,
             sequence,

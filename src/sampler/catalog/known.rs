@@ -28,9 +28,19 @@ pub(in crate::sampler) struct Known {
     release_warnings: Vec<String>,
 }
 
-/// Gives a session the short time limits of a pass.
-pub(in crate::sampler) fn limit_passes(session: &Session, probe: Duration) {
-    server_figures::set_limits(session, probe.as_millis(), server_figures::lock_limit(probe).as_millis());
+/// The server plans each partition by itself, however few rows a statement reads.
+const PLANNING_PER_PARTITION: Duration = Duration::from_millis(4);
+const LONGEST_PLANNING: Duration = Duration::from_millis(1_500);
+/// The plans of so many partitions fit into any usual limit.
+const FEW_PARTITIONS: u32 = 50;
+
+/// Gives a session the short time limits of a pass over these queues.
+pub(in crate::sampler) fn limit_passes(session: &Session, probe: Duration, queues: &[Queue]) {
+    let partitions = queues.iter().map(Queue::partitions).max().unwrap_or(0);
+    let planning =
+        (PLANNING_PER_PARTITION * partitions.saturating_sub(FEW_PARTITIONS)).min(LONGEST_PLANNING);
+    let (statement, lock) = (probe + planning, server_figures::lock_limit(probe));
+    server_figures::set_limits(session, statement.as_millis(), lock.as_millis());
 }
 
 /// Gives a session the limits of a search for queues, which may take longer than a pass allows. The server gives up before

@@ -34,7 +34,7 @@ impl NewGuesses {
             let Some(given) = catalog.searcher.profiles.iter().find(is_its_guess) else { continue };
             limit_search(session, setup.sampling.probe_timeout).await?;
             let found = Box::pin(Revision::find(session, given, queue.profile(), &seen)).await;
-            limit_passes(session, setup.sampling.probe_timeout);
+            limit_passes(session, setup.sampling.probe_timeout, &catalog.known.queues);
             let note = match found {
                 Ok(None) => continue,
                 Ok(Some(Revision { profile, news })) => {

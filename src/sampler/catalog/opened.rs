@@ -108,7 +108,7 @@ impl Opened {
             Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e),
             Err(error) => {
                 self.note_search(Some(error.to_string()));
-                limit_passes(&self.session, setup.sampling.probe_timeout);
+                limit_passes(&self.session, setup.sampling.probe_timeout, &before);
                 return Ok(());
             }
         };

@@ -96,7 +96,7 @@ impl Searcher {
         limited?;
         let mut known = Box::pin(self.fall_back_on_guesses(session, setup, found)).await?;
         known.stamp = self.stamp().filter(|_| !known.is_provisional);
-        limit_passes(session, probe_timeout);
+        limit_passes(session, probe_timeout, &known.queues);
         Ok(known)
     }
 

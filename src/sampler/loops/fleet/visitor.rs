@@ -193,7 +193,7 @@ impl<'a> Visitor<'a> {
     /// Opens the queues again if the catalog has changed. Otherwise it costs one round trip.
     async fn follow_catalog(&mut self, session: &Session) -> Result<(), QueueError> {
         let Some(catalog) = &mut self.catalog else { return self.open_catalog(session).await };
-        limit_passes(session, self.setup.sampling.probe_timeout);
+        limit_passes(session, self.setup.sampling.probe_timeout, &catalog.known.queues);
         let (stamp, read_only) =
             join!(CatalogStamp::read(session), server_figures::read_only_default(session, None));
         catalog.known.read_only_default = read_only.map_err(|e| e.trouble());
