@@ -3,8 +3,8 @@
 use super::one_job::Scene;
 use crate::config::Thresholds;
 use crate::model::ShownJob;
-use crate::postgres::Error;
-use crate::queue::{Outcome, Span};
+use crate::postgres::{Error, Session};
+use crate::queue::{ActivityPlan, Outcome, Queue, Span};
 use crate::text::age;
 
 /// Enough of the newest ends to find one of the last minute.
@@ -12,10 +12,23 @@ const ENDS: i64 = 100;
 /// A few stuck leases come before those of the workers that are busy.
 const LEASES: i64 = 1_000;
 
+/// `None` if the figures can't be read, or only without an index.
+pub(super) async fn plan(session: &Session, queue: &Queue) -> Option<ActivityPlan> {
+    // Side by side, because each round trip may be slow.
+    let (is_cheap, plan) =
+        tokio::try_join!(queue.is_oldest_cheap(session), queue.plan_activity(session)).ok()?;
+    is_cheap.then_some(plan)
+}
+
 /// `None` if jobs don't wait, jobs get done, or a release may free what the others wait for. It's only a hint, so a figure
-/// that can't be read, or only without an index, gives none.
-pub(super) async fn warning(scene: Scene<'_>, released: &[ShownJob]) -> Result<Option<String>, Error> {
-    match Box::pin(stalled_s(scene, released)).await {
+/// that can't be read gives none.
+pub(super) async fn warning(
+    scene: Scene<'_>,
+    plan: Option<&ActivityPlan>,
+    released: &[ShownJob],
+) -> Result<Option<String>, Error> {
+    let Some(plan) = plan else { return Ok(None) };
+    match Box::pin(stalled_s(scene, plan, released)).await {
         Ok(seconds) => Ok(seconds.map(|seconds| {
             format!("A release starts no worker, and a ready job has waited {} already.", age(seconds))
         })),
@@ -26,17 +39,13 @@ pub(super) async fn warning(scene: Scene<'_>, released: &[ShownJob]) -> Result<O
 
 async fn stalled_s(
     Scene { session, queue, now, .. }: Scene<'_>,
+    plan: &ActivityPlan,
     released: &[ShownJob],
 ) -> Result<Option<f64>, Error> {
-    // Side by side, because each round trip may be slow.
-    let (is_cheap, plan) = tokio::try_join!(queue.is_oldest_cheap(session), queue.plan_activity(session))?;
-    if !is_cheap {
-        return Ok(None);
-    }
     let ((oldest_s, _), held_back, ends, leases) = tokio::try_join!(
         queue.oldest_ready(session),
-        queue.held_back(session, &plan),
-        queue.ends(session, &plan, Span::all_of(ENDS), &[]),
+        queue.held_back(session, plan),
+        queue.ends(session, plan, Span::all_of(ENDS), &[]),
         queue.leases(session, LEASES)
     )?;
     let late_s = Thresholds::default().oldest_ready_s;

@@ -7,8 +7,8 @@ use tokio::join;
 
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
-    Operator, careful_retry, caveats, command, hidden_jobs, listed, matching, one_job, operator_name,
-    postponement, release, running_jobs, undo, unknowns,
+    Operator, careful_retry, caveats, command, hidden_jobs, idle_queue, listed, matching, one_job,
+    operator_name, postponement, release, running_jobs, undo, unknowns,
 };
 use crate::model::{
     Consent, Delay, Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which,
@@ -32,6 +32,10 @@ impl Operator {
             JobAction::Release => Box::pin(self.open_known_queue(name)).await?,
             _ => self.open_queue(name).await?,
         };
+        // Behind a lock, each statement of the preview would wait for its own time limit.
+        if session.lock_timeouts() > 0 {
+            queue.ensure_unlocked(session).await?;
+        }
         let case = find_case(session, queue, action, asked).await?;
         if let Some(mut why) = queue.case_refusal(case) {
             if action == JobAction::GiveUp
@@ -57,12 +61,18 @@ impl Operator {
         let doubt =
             async { if is_release { queue.lease_doubt(session).await } else { Ok(LeaseDoubt::default()) } };
         let own_columns = unknowns::answered_columns(queue, audit.as_deref(), consent, &mut preview);
-        let (untrusted, doubt, now, may_hide_jobs, unknown_columns) = join!(
+        let lookups = async {
+            if is_release {
+                queue.prepare_named_jobs(session).await;
+            }
+        };
+        let (untrusted, doubt, now, may_hide_jobs, unknown_columns, ()) = join!(
             caveats::untrusted_code(session, queue),
             doubt,
             queue::server_now(session),
             Box::pin(queue.may_hide_rows(session)),
-            Box::pin(queue.unknown_columns(session, &own_columns))
+            Box::pin(queue.unknown_columns(session, &own_columns)),
+            Box::pin(lookups)
         );
         preview.warnings.splice(..0, untrusted?);
         let (doubt, now, may_hide_jobs, unknown_columns) = (doubt?, now?, may_hide_jobs?, unknown_columns?);
@@ -77,17 +87,10 @@ impl Operator {
             unknown_columns: &unknown_columns,
             allows_unknown: consent.allows_unknown,
         };
-        let mut last_added = None;
-        match &which {
-            Which::Job(id) => one_job::preview(scene, &mut preview, id).await?,
-            Which::Listed(only) => listed::preview(scene, &mut preview, only).await?,
-            Which::All(only) if only.live => {
-                last_added = matching::preview(scene, &mut preview, only).await?
-            }
-            Which::All(only) => {
-                last_added = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
-            }
-        }
+        let activity = async { if is_release { idle_queue::plan(session, queue).await } else { None } };
+        let (activity, last_added) =
+            join!(biased; Box::pin(activity), Box::pin(list_jobs(scene, &mut preview, &which)));
+        let last_added = last_added?;
         Box::pin(unknowns::complete(scene, &mut preview, &which)).await?;
         if let Some(why) = &doubt.why {
             match &mut preview.refusal {
@@ -105,7 +108,7 @@ impl Operator {
             return Ok(preview);
         }
         if is_release {
-            release::add_warnings(scene, &mut preview, &which).await?;
+            release::add_warnings(scene, &mut preview, &which, activity.as_ref()).await?;
         }
         if preview.is_careful() && queue.has_no_key() {
             let why = "can't retry carefully: in a table without a key, pgwake can't see how a retried job ends; \
@@ -221,6 +224,20 @@ impl Operator {
         }
         ended.each = results.all;
         Ok(JobsChanged { ended, jobs: tally.done, is_audited })
+    }
+}
+
+/// Adds the chosen jobs to the preview. For a search, it returns when the last of them was added.
+async fn list_jobs(
+    scene: one_job::Scene<'_>,
+    preview: &mut Preview,
+    which: &Which,
+) -> Result<Option<DateTime<Utc>>, Error> {
+    match which {
+        Which::Job(id) => one_job::preview(scene, preview, id).await.map(|()| None),
+        Which::Listed(only) => listed::preview(scene, preview, only).await.map(|()| None),
+        Which::All(only) if only.live => matching::preview(scene, preview, only).await,
+        Which::All(only) => matching::preview(scene, preview, &surely_expired(only, scene.doubt)?).await,
     }
 }
 

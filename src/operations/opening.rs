@@ -3,7 +3,7 @@
 use tokio::join;
 
 use super::Operator;
-use crate::postgres::{Error, Session};
+use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::Profile;
 use crate::queue::{CatalogStamp, Queue, QueueError, open_named};
 use crate::text::clean;
@@ -70,7 +70,15 @@ impl Operator {
 impl KnownQueues {
     async fn find_unchanged(&self, session: &Session, name: &str) -> Option<Queue> {
         let queue = self.queues.iter().find(|queue| queue.name() == name)?;
-        let (stamp, fits_rows) = join!(CatalogStamp::read(session), queue.still_fits_rows(session));
+        let relation = queue.profile().relation();
+        // The preview reports an untrusted owner or a lock. It's quicker if the session has met them already.
+        let (stamp, fits_rows, _, _) = join!(
+            biased;
+            CatalogStamp::read(session),
+            queue.still_fits_rows(session),
+            session.ensure_trusted(Used::Read(&relation)),
+            queue.ensure_unlocked(session)
+        );
         (stamp.ok() == Some(self.stamp) && fits_rows).then(|| queue.clone())
     }
 }

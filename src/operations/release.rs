@@ -6,6 +6,7 @@ use super::ids::exact_ids;
 use super::one_job::Scene;
 use crate::model::{HeldLease, JobFacts, Preview, Release, Which};
 use crate::postgres::Error;
+use crate::queue::ActivityPlan;
 use crate::text::{count, counted};
 
 /// Up to this many expired leases are looked up, so that a dashboard can tell whether their workers are dead.
@@ -15,6 +16,7 @@ pub(super) async fn add_warnings(
     scene: Scene<'_>,
     preview: &mut Preview,
     which: &Which,
+    activity: Option<&ActivityPlan>,
 ) -> Result<(), Error> {
     let may_be_live = !which.goes_by_expiry() || scene.doubt.assumed_end.is_some();
     let mut ids = Vec::new();
@@ -23,7 +25,7 @@ pub(super) async fn add_warnings(
     }
     let (named, idle, ()) = join!(
         scene.queue.named_jobs(scene.session, &ids),
-        super::idle_queue::warning(scene, &preview.jobs),
+        super::idle_queue::warning(scene, activity, &preview.jobs),
         scene.queue.prepare_foresight(scene.session, crate::queue::profile::ActionCase::Release)
     );
     let found = named?.found;

@@ -24,6 +24,18 @@ impl Queue {
         Ok(named.found.remove(&0).map(|job| job.shown))
     }
 
+    /// Fails if a lock keeps readers out of the table.
+    pub(crate) async fn ensure_unlocked(&self, session: &Session) -> Result<(), Error> {
+        session.query(&format!("select from {} limit 0", self.profile().relation()), &[]).await.map(drop)
+    }
+
+    /// Saves the next [`Queue::named_jobs`] a round trip.
+    pub(crate) async fn prepare_named_jobs(&self, session: &Session) {
+        let (find, each_job) =
+            (self.builder().for_each_id(LibraryBuilder::find_to_change), self.each_job());
+        tokio::join!(find.approve_ahead(session), each_job.approve_ahead(session));
+    }
+
     pub(crate) async fn named_jobs(
         &self,
         session: &Session,
