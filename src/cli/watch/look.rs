@@ -9,7 +9,7 @@ use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::{Connect, Failure, Options, first_contact};
 use crate::diagnosis::{Level, QueueWatch, Watch};
-use crate::model::{ListenState, Message, MessageSink, Sample};
+use crate::model::{ListenState, Message, MessageSink, Reading, Sample};
 use crate::queue;
 use crate::sampler::{Depth, Progress, Runner, Sampler, Setup};
 
@@ -19,6 +19,8 @@ const PASSES_FOR_RATES: u32 = 3;
 const LISTEN_WITHIN: Duration = Duration::from_secs(5);
 /// The time for the rates, and 6 s more.
 const LONGEST_LOOK: Duration = Duration::from_millis(7_500);
+/// Lost wake-ups only delay a job until the next poll, so they don't explain a stop of this length.
+const LONG_STOP_S: f64 = 3_600.0;
 /// The last hour is read for this many queues.
 const MAX_PASTS: usize = 8;
 /// After so many passes in a row that get no further, the rest of the finished jobs stays unread.
@@ -93,8 +95,8 @@ impl Look {
             .await?;
         started.sampler.read_whole_past();
         let mut look = Self::new(started.sampler, State::logging(options.settings()));
-        // The types need no verdict, so one sample is enough.
-        Box::pin(look.runner.look(Depth::All, |_| true)).await?;
+        // The types need no verdict and no causes of failures, so one light sample is enough.
+        Box::pin(look.runner.look(Depth::Findings, |_| true)).await?;
         look.check_zones(Some(Instant::now())).await?;
         let mut failed_passes = 0;
         while failed_passes < MAX_FAILED_PASSES
@@ -175,6 +177,9 @@ fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
             watch.newest().any(|sample| sample.workers.value().is_some_and(|all| !all.is_empty()));
         return progress.passes > 1 || !has_reports;
     }
+    if progress.passes > 1 && watch.newest().all(|sample| stands_still(watch, sample)) {
+        return true;
+    }
     progress.passes >= PASSES_FOR_RATES && (progress.lasted >= LISTEN_WITHIN || knows_wakeups(watch))
 }
 
@@ -192,6 +197,13 @@ fn is_at_rest(sample: &Sample) -> bool {
     sample.counts.ready.exact_value() == Some(&0)
         && sample.counts.running.value().is_none_or(|running| *running == 0)
         && sample.vitals.queue_usage.value().is_none_or(|usage| *usage <= 0.0)
+}
+
+/// Whether the queue is idle, or has stopped long ago. Neither its rates nor its wake-ups can then change the verdict.
+fn stands_still(watch: &Watch, sample: &Sample) -> bool {
+    let is_zero = |rate: &Reading<f64>| rate.value().is_none_or(|rate| *rate <= 0.0);
+    let is_idle = is_at_rest(sample) && is_zero(&sample.flow.arrived) && is_zero(&sample.flow.done);
+    is_idle || watch.assessment(sample).harms.table.stopped_s >= Some(LONG_STOP_S)
 }
 
 /// Whether the wake-ups of each queue with waiting jobs were counted, or can't be.

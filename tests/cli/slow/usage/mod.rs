@@ -6,3 +6,4 @@ mod quiet_guest;
 mod repeated_checks;
 mod rotation;
 mod secrets;
+mod short_waits;
