@@ -53,7 +53,11 @@ def all_jobs_fail(stage: Stage) -> None:
 
 @fault(
     Truth(FAILURES, ("job-repeats",), 10, "no job of this type failed before, and now ten in a row"),
-    [library for library in LIBRARIES if library in IN_DEPTH or library.name in ("laravel", "que", "river")],
+    [
+        library
+        for library in LIBRARIES
+        if library in IN_DEPTH or library.name in ("laravel", "que", "river", "own-notified", "own-token")
+    ],
 )
 def one_type_fails(stage: Stage) -> None:
     """Every invoice fails, and is retried. Mails get done."""

@@ -8,7 +8,7 @@ from .figures import UntrueFigure
 from .ledger import Wait
 from .scenario import Scenario, is_among
 from .stage import Excuse
-from .statements import Statement, View
+from .statements import LATE_VIEWS, Statement, View
 
 #: "Healthy" may last this many seconds after a fault can be told, and an alarm may come as long after it's due.
 GOAL = 15
@@ -166,7 +166,7 @@ class Run:
         return any(self.grade_statement(view, said) is Grade.WRONG for said in self.timelines[view])
 
     def grade(self, view: View) -> Grade:
-        if self.scenario.is_day and view is View.LATECOMER:
+        if self.scenario.is_day and view in LATE_VIEWS:
             return Grade.NOT_ASKED
         if self.error or not self.timelines[view]:
             return Grade.BROKEN

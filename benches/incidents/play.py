@@ -14,7 +14,7 @@ from .processes import BrokenRun, Processes
 from .scenario import Scenario
 from .servers import Copy, Template
 from .stage import Stage
-from .statements import View
+from .statements import LATE_VIEWS, View
 
 #: Seconds for which a latecomer watches a healthy workload.
 GLANCE = 8
@@ -43,7 +43,7 @@ def play(scenario: Scenario, template: Template, pgwake: Path, options: Options)
             run.waits = stage.read_waits()
         if scenario.library.has_ledger:
             ledger = stage.read_ledger()
-            for view in (View.WATCHER, View.LATECOMER):
+            for view in (View.WATCHER, *LATE_VIEWS):
                 run.untrue_figures += find_untrue_figures(run.timelines[view], ledger)
         if folder:
             write_timelines(run, folder / "timeline.jsonl")
@@ -72,21 +72,24 @@ def observe(stage: Stage, run: Run) -> None:
         stage.wait(run.alarm_due_at + GOAL + STANDS - time.monotonic())
     else:
         stage.ensure_workers_keep_up(run.scenario.most_waiting)
-    stage.watcher.start_status(View.LATECOMER)
+    for view in LATE_VIEWS:
+        stage.watcher.start_status(view)
     stage.watcher.check()
-    stage.wait_for_statement(View.LATECOMER)
+    for view in LATE_VIEWS:
+        stage.wait_for_statement(view)
     if run.scenario.truth:
-        wait_for_latecomer(stage, run)
+        for view in LATE_VIEWS:
+            wait_for_latecomer(stage, run, view)
     else:
         stage.wait(GLANCE)
     stage.ensure_producer_lives()
 
 
-def wait_for_latecomer(stage: Stage, run: Run) -> None:
-    timeline = run.timelines[View.LATECOMER]
-    while run.named_at(View.LATECOMER) is None:
+def wait_for_latecomer(stage: Stage, run: Run, view: View) -> None:
+    timeline = run.timelines[view]
+    while run.named_at(view) is None:
         # A right answer that comes at the last moment still gets the time to stand.
-        is_right = run.grade_statement(View.LATECOMER, timeline[-1]) is Grade.RIGHT
+        is_right = run.grade_statement(view, timeline[-1]) is Grade.RIGHT
         if time.monotonic() > timeline[0].at + GOAL + (STANDS + 1 if is_right else 0):
             return
         stage.wait(0.5)

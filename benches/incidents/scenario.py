@@ -67,7 +67,7 @@ class Scenario:
         assert self.truth
         if self.truth.needs_failures and not self.library.records_failures:
             return False
-        has_watched = view in (View.WATCHER, View.METRICS)
+        has_watched = view in (View.WATCHER, View.WITH_HISTORY, View.METRICS)
         return has_watched or self.library.keeps_past or not self.truth.needs_past
 
     @property

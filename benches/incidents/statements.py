@@ -21,8 +21,14 @@ class View(StrEnum):
     WATCHER = "watcher"
     #: `status --watch`, started during the fault.
     LATECOMER = "latecomer"
+    #: The same, but it starts from the exporter's history.
+    WITH_HISTORY = "with history"
     CHECK = "check"
     METRICS = "metrics"
+
+
+#: They start during the fault, and then watch.
+LATE_VIEWS = (View.LATECOMER, View.WITH_HISTORY)
 
 
 @dataclass(frozen=True)

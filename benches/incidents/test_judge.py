@@ -31,7 +31,7 @@ class Check(unittest.TestCase):
     def test_its_grade_follows_from_the_findings_in_its_line(self) -> None:
         for exit_code, line, grade in [
             (2, "PGWAKE CRITICAL - jobs: no worker alive, 3 jobs wait", Grade.RIGHT),
-            (2, "PGWAKE CRITICAL - jobs: probably no worker, it left; as a result, no job starts", Grade.RIGHT),
+            (2, "PGWAKE CRITICAL - jobs: probably no worker, it left", Grade.RIGHT),
             (1, "PGWAKE WARNING - jobs: workers hung or gone, their sessions ended", Grade.RIGHT),
             (1, "PGWAKE WARNING - jobs: no job starts, 3 jobs wait", Grade.VAGUE),
             (1, "PGWAKE WARNING - jobs ready is 900", Grade.VAGUE),

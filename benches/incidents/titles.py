@@ -37,8 +37,8 @@ def names_by_title() -> dict[str, str]:
 
 
 def findings_in(line: str) -> tuple[str, ...]:
-    """In the order of the line. A title follows its queue, or the problem that it's a result of."""
+    """In the order of the line. A title follows its queue, or another title."""
     names = names_by_title()
     longest_first = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
-    pattern = rf"(?:: |; as a result, |; also, | and )({longest_first})(?=$|[,;]| \(| and )"
+    pattern = rf"(?:: | and )({longest_first})(?=$|[,;]| \(| and )"
     return tuple(dict.fromkeys(names[title] for title in re.findall(pattern, line)))

@@ -1,4 +1,4 @@
-"""Asks pgwake for its verdict in four ways, and makes a recording."""
+"""Asks pgwake for its verdict in five ways, and makes a recording."""
 
 import json
 import os
@@ -28,13 +28,19 @@ class Watcher:
         self.options = ["--trust", APPLICATION, *library.options]
         self.timelines: dict[View, list[Statement]] = {view: [] for view in View}
         self.port = free_port()
-        command = ["pgwake", "metrics", f"--address=127.0.0.1:{self.port}", *self.options]
+        # Only the exporter and one view get this file, so the others find no history.
+        config = processes.folder / "history.toml"
+        config.write_text(f"[history]\nfolder = {json.dumps(str(processes.folder / 'history'))}\n")
+        self.with_history = ["--config", str(config)]
+        command = ["pgwake", "metrics", f"--address=127.0.0.1:{self.port}", *self.options, *self.with_history]
         processes.start("metrics", command, role)
         self.statuses: dict[View, Process] = {}
         self.start_status(View.WATCHER)
 
     def start_status(self, view: View) -> None:
         command = ["pgwake", "status", "--json", "--watch", *self.options]
+        if view is View.WITH_HISTORY:
+            command += self.with_history
         status = self.processes.start("status", command, self.role, stdout=subprocess.PIPE)
         self.statuses[view] = status
         threading.Thread(target=self.read_status, args=(status, view), daemon=True).start()

@@ -46,9 +46,9 @@ def run_one(connection: psycopg.Connection[Fields], kinds: list[str]) -> bool:
     try:
         run_job_blocking(row["payload"])
     except ConnectionError as error:
-        connection.execute(SQL["fail"], {"id": row["id"], "error": str(error)})
+        connection.execute(SQL["fail"], row | {"error": str(error)})
     else:
-        connection.execute(SQL["finish"], {"id": row["id"]})
+        connection.execute(SQL["finish"], row)
     return True
 
 
@@ -78,7 +78,7 @@ def serve(kinds: list[str], poll: float) -> None:
 
 def work(worker: Fields) -> None:
     signal.signal(signal.SIGTERM, stop)
-    if worker["fallback"]:
+    if worker["fallback"] or TABLE.get("listens"):
         threading.Thread(target=listen, daemon=True).start()
     arguments = (worker["kinds"], worker["fallback"] or TABLE["poll"])
     threads = [threading.Thread(target=serve, args=arguments) for _ in range(worker["concurrency"])]
