@@ -1,4 +1,7 @@
 //! Changes many jobs in batches, and summarizes the outcome.
+//!
+//! Batches start at 100 jobs, and grow to 1,000 while the server is quick. On a connection that pgwake's sessions share,
+//! they stay at 100. A give-up or undo also ends a batch at 1 MiB of saved values, such as long errors.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;

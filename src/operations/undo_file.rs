@@ -2,6 +2,8 @@
 //!
 //! When the give-up ends, it puts the number of its jobs into the first line. That tells a file that was cut from one
 //! whose give-up was killed. Format 1 has neither that number, nor the marks by which rows are recognized.
+//!
+//! Each give-up leaves a file, even if there's nothing to restore, so the newest file is never that of an earlier one.
 
 use std::fs::File;
 use std::io::{self, BufRead, Read, Write};

@@ -1,5 +1,8 @@
 //! Judges each job of a preview by what its library's profile doesn't know: a value in an unlisted column, or a row that the
 //! action would add under a newer release. A job that's held back leaves the preview, so the operation never sees it.
+//!
+//! A column counts only if it can be a job's state: it's nullable or boolean, isn't generated, and has no default or a
+//! constant one. That default and null are no values. An undo ignores such columns.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;

@@ -54,7 +54,14 @@ fn has_anchor(page: &str, anchor: &str) -> bool {
 
 #[test]
 fn every_link_leads_to_a_file_and_a_heading() {
-    let tops = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "benches/RESULTS.md"];
+    let tops = [
+        "README.md",
+        "ARCHITECTURE.md",
+        "CONTRIBUTING.md",
+        "CHANGELOG.md",
+        "benches/RESULTS.md",
+        "src/queue/profile/builtin/README.md",
+    ];
     let folders = ["docs", "docs/reference"].map(|name| fs::read_dir(path(name)).unwrap());
     let docs = folders.into_iter().flatten().map(|entry| entry.unwrap().path());
     let pages = docs.filter(|it| it.extension().is_some_and(|it| it == "md")).chain(tops.map(path));

@@ -1,4 +1,13 @@
 //! Harm: nearly all jobs of a type, or of the queue, have failed for minutes.
+//!
+//! Where successes are deleted, 20 new jobs must have failed over five minutes, none was seen to succeed, and one of these
+//! is true:
+//!
+//! * No id is missing between the failed jobs. One `check` can see that, too.
+//! * The failures, and the runs of other types that pgwake saw, explain the ids that left the table.
+//! * The type fails as often as pgwake saw it succeed in the half hour before, and its runs were long enough for the
+//!   samples to catch some.
+//! * Each retry is a new row, as in Laravel, and the whole queue fails as often as rows left it before.
 
 use super::{Facts, Judged, Verdict, failing, finding};
 use crate::diagnosis::harm::by_queue::failing_queues;

@@ -1,4 +1,19 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
+//!
+//! It warns in these cases:
+//!
+//! * 60 % of the last jobs, or a fifth of the last hour's, have failed.
+//! * A type's last three jobs have failed for good, or over a third for 5 minutes.
+//! * Far more fail than before.
+//! * Three jobs of a type have each had three attempts, and none of that type is known to have succeeded since. If all jobs
+//!   are too quick to be seen and their successes are deleted, the failed ones must have come at a steady beat, as those of
+//!   a recurring job do.
+//! * In a table that keeps successes, 20 jobs of a type have just failed for good, and none is known to have succeeded.
+//!   That's `broken` if other types' successes from before the first failure are still there. Otherwise this type's
+//!   successes may have been deleted.
+//!
+//! A relay whose first jobs have failed may have died since. Once their attempts are seen to rise, the failures lead. If
+//! they stay the same for five minutes, the verdict is that no job starts.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::cause::answer::{Blame, OtherProblem};

@@ -1,4 +1,11 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
+//!
+//! Some claims take a job whose lease has ended. pgwake assumes that of a hand-written table with a column for the lease's
+//! end. While other workers claim, a stuck job then says when its lease ends. While no job starts, expired leases are only
+//! a consequence, and the next step is to restart the workers: a release would move nothing, and a worker that hangs may
+//! still finish the job. While the workers are connected, that also holds before the leases end. `leases-expired` still
+//! fires, below the problem that causes it. If a worker's session from before the claim lives, that problem is
+//! `nothing-finishes`.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rescue::about_rescue;

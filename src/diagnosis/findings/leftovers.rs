@@ -1,4 +1,8 @@
 //! Rows that nobody waits for: late jobs that later work has overtaken, and leases that are older than a week.
+//!
+//! Only later jobs of the same named queue make a leftover, and only once the first job in line has stood for 10 seconds.
+//! Where finished jobs are deleted, a missing id names no queue. It counts until a watcher has seen work in another named
+//! queue, and none in this one for 5 minutes.
 
 use super::{Facts, Judged, finding};
 use crate::diagnosis::cause::answer::{Blame, OtherProblem};

@@ -1,4 +1,9 @@
 //! Jobs are due, and nobody works on them.
+//!
+//! If clients kept their sessions over several claims, and all have left, the cause is `no-worker` on any table. While
+//! leases are still held, the verdict says "hung or gone", because a pool closes a hung worker's idle sessions. A client
+//! that was away for longer than it then stayed may be on a timer, and doesn't count. A job's first takeover from a worker
+//! that has gone is only an event.
 
 use super::{
     Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, finding, scheduled_overdue,

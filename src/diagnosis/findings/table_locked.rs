@@ -1,4 +1,8 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
+//!
+//! A watcher pages once it has seen the table locked for a minute, by one session or by several in a row. If pgwake hasn't
+//! seen the lock begin, as in one `check`, it takes the longest wait for the lock or the age of the transaction that holds
+//! it, whichever is larger. If your role can't see that age, the lock is critical.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::remedy::Remedy;

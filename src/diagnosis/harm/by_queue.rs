@@ -2,6 +2,10 @@
 //!
 //! The empty name stands for what no named queue covers, such as overdue jobs or those of an unread type. So a harm of the table
 //! always hits at least one name.
+//!
+//! A named queue has stopped only with proof. Either the table's record of finished jobs covers those minutes, or pgwake
+//! has watched the queue's oldest job stay, and none of its jobs leave. Until pgwake knows a queue's own pace, the forecast
+//! for the whole table counts. Where finished jobs are deleted, that takes a minute of watching.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,8 @@
 //! The start of a problem, and the clues by which a finding dates it.
+//!
+//! A standstill begins no earlier than the last success, even if the backlog is older. Most tables keep only the time of a
+//! job's last attempt. A start that comes from such a time, or from the first job that failed for good, says "or earlier".
+//! On Jobs and in `pgwake job failures`, an error has the start of its problem, unless older jobs have had it, too.
 
 use chrono::{DateTime, TimeDelta, Utc};
 

@@ -7,6 +7,22 @@
 //!
 //! Example: the ids say 12 jobs a second, and a drain reports 2. That's 12. If the table has an index on the ends of jobs, their
 //! 10 win. If their next read times out, it's still 10, with its date and the error.
+//!
+//! The first row that fits the table counts:
+//!
+//! | the table | Done | a type's last success |
+//! |---|---|---|
+//! | is pgwake's own, and its workers report | their reports | as below |
+//! | records when jobs succeed, with an index on that time | those times | those times |
+//! | is small enough to count, and nearly every id is a job | new ids, less the growth of the unfinished jobs | the newest rows. If the library deletes done jobs, a job counts as a success when it disappears and no job of its type has failed |
+//! | is too large to count | its pages, and the server's count of deleted rows | the same |
+//! | is any other | the newest rows | the same |
+//!
+//! The rate in comes from the ids' sequence, or without one from the server's count of inserts, which lags by about 10 s.
+//! Where retries or upserts use up many ids, it's Done plus the growth of the queue.
+//!
+//! An open transaction has taken ids whose rows nobody else sees. If it lasts for over two samples, as an import does, the
+//! ids give no rate until it ends. Done is then unknown, or a lower bound.
 
 use crate::model::{DoneSource, Quality, Reading, Trouble};
 

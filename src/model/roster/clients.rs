@@ -2,6 +2,9 @@
 //!
 //! Example: two relays claim each second, and one of them stops. After a minute it's hung, unless it has sent any statement,
 //! may be in a job, or the other one has had no work either. If its last session ends, it has left.
+//!
+//! In a session that was seen to claim, each transaction counts as a claim. A client and a holder share a row if they have
+//! the same name, or if no other client or holder claims.
 
 use chrono::{DateTime, TimeDelta, Utc};
 

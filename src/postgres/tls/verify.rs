@@ -1,4 +1,16 @@
 //! Checks the server's certificate. It refuses everything that libpq with OpenSSL refuses.
+//!
+//! The check refuses all that psql refuses, and also:
+//!
+//! * X.509 version 1, and files with `BEGIN TRUSTED CERTIFICATE`
+//! * a signature with SHA-512 by a P-256 key, and a critical extension such as `certificatePolicies`
+//! * an authority without `CA:TRUE`
+//! * a server certificate with `CA:TRUE`, unless it's self-signed and itself in `sslrootcert`
+//! * a certificate that matches the host only by its common name, if that name has a wildcard or there is also a
+//!   `subjectAltName`
+//! * an IP address that's written as a DNS name
+//! * an elliptic key without `digitalSignature` in its `keyUsage`
+//! * `nameConstraints` on anything but DNS names and addresses
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};

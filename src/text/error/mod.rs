@@ -3,6 +3,12 @@
 //!
 //! Every function takes an error as it's stored, or an excerpt in which [`GAP`] stands for what was left out.
 //! None but [`as_stored`] returns a secret, so every error that's shown, logged or recorded passes through here.
+//!
+//! | in an error | shown as | a worker stores |
+//! |---|---|---|
+//! | `api_key=…`, `Bearer …`, a password in a URL, a JWT, a key with a known prefix such as `sk_live_` | `…` | `…` |
+//! | the key in a webhook's address, a random word of 24 characters or more, the word in `can't read secret: mailgun` | `…` | the text |
+//! | a variable's name such as `MAILGUN_KEY`, a class, a UUID, a ULID, an id behind `job` or `id` | the text | the text |
 
 mod codes;
 mod json;

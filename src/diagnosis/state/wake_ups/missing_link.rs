@@ -1,4 +1,7 @@
 //! Which link is missing between a new job and its claim: the wake-up, or a worker's answer to it.
+//!
+//! If workers were seen to answer wake-ups and have stopped, a line below the verdict says so. It warns only if the jobs
+//! then wait for six seconds or more. A worker that has always polled gets no such line.
 
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::wake_ups::chain::{Break, Chain, Polling, Step, Wait};

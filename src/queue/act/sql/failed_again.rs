@@ -2,6 +2,9 @@
 //!
 //! The job still waits. It has the same id, type and creation time, and in an application's table the same payload. If the table counts
 //! attempts, it has more of them, or its first error.
+//!
+//! In a table without a key, the job is found only if the table counts attempts, and no other waiting row has the same
+//! values.
 
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{IdForm, LibraryBuilder, Origin};

@@ -1,4 +1,7 @@
 //! Guesses the meaning of each column from its name and type.
+//!
+//! If no column has a usual name for the job's type, pgwake takes a text column that ends in `type` or `kind`, is filled in
+//! every sampled row, and has repeated values. It never takes one that names an error, a result, content, a user or a file.
 
 use crate::queue::profile::{Column, Kind, Layout, Role, Shape, squash, usual_state};
 

@@ -1,4 +1,9 @@
 //! Chooses the zone in which a queue's times are read, and notices when the rows contradict it.
+//!
+//! The zone is in doubt if the rows contradict it. While you have named none, one open job among the newest rows is enough
+//! for doubt, if it was created 10 minutes to 14 hours ahead. A queue that would be healthy is then unknown. A warning or a
+//! page keeps its level, and no alert about waiting jobs ends. Ages are lower bounds: pgwake reads them in the usual zone,
+//! or in the western one in which new rows arrive.
 
 use super::assumed::AssumedZone;
 use super::evidence::Evidence;
