@@ -1,7 +1,8 @@
 //! Have a few jobs of one type each failed several times, while none of that type has succeeded?
 //!
 //! They're too few for a share or a surge, and back-off keeps them from being late. Jobs that leave the table unseen may be
-//! successes of this type, though. That's ruled out if other types are seen to run, or if the failed jobs came like clockwork.
+//! successes of this type, though. That's ruled out if only other types are seen to run for a minute, or if the failed jobs
+//! came like clockwork.
 //!
 //! Example: a sweep is added each minute, and the last eight wait for their fifth attempt. That's a warning, however many mails succeed.
 
@@ -11,12 +12,14 @@ use super::History;
 use super::jobs::LASTING_ATTEMPTS;
 use super::seen_successes::SeenSuccesses;
 use crate::estimate::times::seconds_between;
-use crate::model::constants::{DEATHS_IN_A_ROW, FAILS_FOR_S, FAILURES_ARE_OLD_S};
+use crate::model::constants::{DEATHS_IN_A_ROW, FAILURES_ARE_OLD_S};
 use crate::model::{FailedJobs, FailingAgain, LastJobs, Sample};
 use crate::queue::{End, EndsOfType};
 
 /// The next job may still succeed after one bad batch.
 const LASTS_S: f64 = 60.0;
+/// A type with few jobs, or short ones, may not be seen to run in a shorter time.
+const SUCCESS_SHOWS_S: f64 = 60.0;
 /// No scheduler adds its jobs more often.
 const SHORTEST_TURN_S: f64 = 5.0;
 /// Two turns of a scheduler differ by less than this factor.
@@ -73,7 +76,7 @@ impl History {
             if activity.successes.untyped.is_some() && seen_types.all(|runs| runs.job_type == of.job_type) {
                 return None;
             }
-            is_too_early = activity.seen_ends.is_some_and(|seen| seen.watched_s < FAILS_FOR_S);
+            is_too_early = activity.seen_ends.is_some_and(|seen| seen.watched_s < SUCCESS_SHOWS_S);
         }
         Some(FailingAgain { jobs: ages.len() as u64, since_s, is_too_early })
     }

@@ -174,7 +174,7 @@ fn old_jobs_that_retry_at_night_do_not_page() {
 }
 
 /// Five rare jobs wait for their fifth attempt. They were added at these times before now.
-fn level_beside_retried_jobs(setting: Setting, rare_one_in: i64, ages_s: [i64; 5]) -> Level {
+fn beside_retried_jobs(setting: Setting, rare_one_in: i64, ages_s: [i64; 5]) -> Model {
     let mut model = Model::new(Setting { reads_sequence: true, ..setting }, 1);
     model.traffic = Traffic { gap_s: 2, workers: 30, rare_one_in, rare_extra_s: 0, tries: 25 };
     model.pass(20 * MINUTE);
@@ -186,7 +186,16 @@ fn level_beside_retried_jobs(setting: Setting, rare_one_in: i64, ages_s: [i64; 5
         job.failed_at = Some(now - age_s);
     }
     model.watcher = Watcher::new();
-    never_pages(&mut model, 2)
+    model
+}
+
+#[test]
+fn a_short_look_does_not_warn_because_it_has_seen_no_job_of_a_type_succeed() {
+    let mut model = beside_retried_jobs(with_runs_of(3), 12, [100, 130, 400, 420, 900]);
+    for second in 0..2 * MINUTE {
+        let verdict = model.step_by(1);
+        assert_eq!(verdict.level, Level::Ok, "after {second} s: {verdict:?}");
+    }
 }
 
 #[test]
@@ -201,6 +210,6 @@ fn a_few_jobs_that_keep_failing_warn_unless_their_type_may_have_succeeded_since(
         ("a success was seen", with_runs_of(3), 3, clockwork, Level::Ok),
         ("all jobs are too quick to be seen", with_runs_of(0), 3, scattered, Level::Ok),
     ] {
-        assert_eq!(level_beside_retried_jobs(setting, rare_one_in, ages_s), level, "{case}");
+        assert_eq!(never_pages(&mut beside_retried_jobs(setting, rare_one_in, ages_s), 2), level, "{case}");
     }
 }
