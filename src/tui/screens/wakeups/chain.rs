@@ -1,5 +1,7 @@
 //! The four links from a commit to its claim. A broken one is marked.
 
+use std::time::Duration;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -10,6 +12,8 @@ use crate::text::{fit, rate, width};
 use crate::tui::{Role, Ui, paint};
 
 pub(super) const LINES: u16 = 2;
+/// What the screen says about claims and waits is about this many seconds.
+pub(super) const LATELY_S: u64 = 30;
 const NAMES: [&str; 4] = ["jobs added", "wake-ups heard", "workers listening", "claimed"];
 const SHORT_NAMES: [&str; 4] = ["added", "heard", "listening", "claimed"];
 const ARROW: &str = "  ──▶  ";
@@ -19,6 +23,12 @@ const WIDE_FROM: u16 = 76;
 pub(super) fn rate_of(ui: Ui<'_>, curve: Curve) -> String {
     let now = ui.app.shown_now(ui.now).mono;
     ui.app.series().and_then(|series| series.rate(curve, now)).map_or("—".to_owned(), rate)
+}
+
+/// Whether a rate has been above 0.
+pub(super) fn has_lately(ui: Ui<'_>, curve: Curve) -> bool {
+    let (span, now) = (Duration::from_secs(LATELY_S), ui.app.shown_now(ui.now).mono);
+    ui.app.series().and_then(|series| series.mean(curve, span, now)).is_some_and(|rate| rate > 0.0)
 }
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, listeners: &Listeners) {

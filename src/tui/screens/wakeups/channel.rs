@@ -2,7 +2,7 @@
 
 use chrono::TimeDelta;
 
-use super::heard::has_lately;
+use super::chain::has_lately;
 use crate::config::keys::Action;
 use crate::diagnosis::describe_links;
 use crate::diagnosis::series::Curve;

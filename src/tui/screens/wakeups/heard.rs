@@ -1,11 +1,9 @@
 //! What pgwake sees of a queue whose workers report nothing: the chain, its figures and the listeners, on one time axis.
 
-use std::time::Duration;
-
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::chain::{self, rate_of};
+use super::chain::{self, LATELY_S, has_lately, rate_of};
 use super::channel::Channel;
 use super::lanes::{Lanes, Window};
 use super::listeners::Listeners;
@@ -20,8 +18,6 @@ const NAME: usize = 19;
 const FIGURE: usize = 10;
 /// Cells for the names, the figures and their notes.
 const TEXTS: u16 = 51;
-/// Without a start on record, the bound of a wait is that of this many seconds.
-const BOUND_SPAN_S: u64 = 30;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Row {
@@ -128,12 +124,6 @@ struct Wait {
     note: String,
 }
 
-/// Whether a rate was above 0 in the span of a bound.
-pub(super) fn has_lately(ui: Ui<'_>, curve: Curve) -> bool {
-    let (span, now) = (Duration::from_secs(BOUND_SPAN_S), ui.app.shown_now(ui.now).mono);
-    ui.app.series().and_then(|series| series.mean(curve, span, now)).is_some_and(|rate| rate > 0.0)
-}
-
 /// By the leases that pgwake has seen, or else a bound by the oldest job of each sample. `None` if the table dates no job.
 fn describe_wait(ui: Ui<'_>) -> Option<Wait> {
     let (queue, sample) = ui.app.queue().zip(ui.app.sample())?;
@@ -143,7 +133,7 @@ fn describe_wait(ui: Ui<'_>) -> Option<Wait> {
     }
     let has_claims = has_lately(ui, Curve::Claimed);
     match *sample.vitals.oldest_ready.value()? {
-        Some(oldest_s) if oldest_s > BOUND_SPAN_S as f64 || !has_claims => {
+        Some(oldest_s) if oldest_s > LATELY_S as f64 || !has_claims => {
             return Some(Wait { figure: format!("≥{}", whole_seconds(oldest_s)), note: String::new() });
         }
         None if !has_claims && !has_lately(ui, Curve::Arrived) => {
@@ -151,8 +141,7 @@ fn describe_wait(ui: Ui<'_>) -> Option<Wait> {
         }
         _ => {}
     }
-    let lately =
-        figures::Axis::with_span(ui, BOUND_SPAN_S, BOUND_SPAN_S as u16).read(ui, Curve::OldestReady);
+    let lately = figures::Axis::with_span(ui, LATELY_S, LATELY_S as u16).read(ui, Curve::OldestReady);
     let longest_s = lately.iter().filter_map(|column| column.value).fold(0.0, f64::max);
     let bound_s = (longest_s + sample.cost.effective_ms as f64 / 1e3).ceil();
     Some(Wait { figure: format!("under {}", whole_seconds(bound_s)), note: String::new() })
