@@ -343,7 +343,9 @@ impl Session {
             let mut approvals = check.approvals.lock();
             // Another task may have looked up these rows while we waited for the lock.
             let is_answered = rows.iter().all(|row| !approvals.wanted.contains(row));
-            if let Some(objects) = approvals.find(rows).filter(|_| is_answered || !refresh) {
+            if (is_answered || !refresh)
+                && let Some(objects) = approvals.find(rows)
+            {
                 return Ok(objects);
             }
             approvals.wanted.extend(rows.iter().cloned());

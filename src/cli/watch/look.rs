@@ -203,7 +203,8 @@ fn is_at_rest(sample: &Sample) -> bool {
 fn stands_still(watch: &Watch, sample: &Sample) -> bool {
     let is_zero = |rate: &Reading<f64>| rate.value().is_none_or(|rate| *rate <= 0.0);
     let is_idle = is_at_rest(sample) && is_zero(&sample.flow.arrived) && is_zero(&sample.flow.done);
-    is_idle || watch.assessment(sample).harms.table.stopped_s >= Some(LONG_STOP_S)
+    let stopped_s = watch.assessment(sample).harms.table.stopped_s;
+    is_idle || stopped_s.is_some_and(|seconds| seconds >= LONG_STOP_S)
 }
 
 /// Whether the wake-ups of each queue with waiting jobs were counted, or can't be.

@@ -12,6 +12,8 @@
 //!   That's `broken` if other types' successes from before the first failure are still there. Otherwise this type's
 //!   successes may have been deleted.
 //!
+//! Where successes are deleted, three jobs that fail at no steady beat count only after a minute of watching.
+//!
 //! A relay whose first jobs have failed may have died since. Once their attempts are seen to rise, the failures lead. If
 //! they stay the same for five minutes, the verdict is that no job starts.
 

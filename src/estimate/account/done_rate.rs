@@ -14,9 +14,11 @@
 //! |---|---|---|
 //! | is pgwake's own, and its workers report | their reports | as below |
 //! | records when jobs succeed, with an index on that time | those times | those times |
-//! | is small enough to count, and nearly every id is a job | new ids, less the growth of the unfinished jobs | the newest rows. If the library deletes done jobs, a job counts as a success when it disappears and no job of its type has failed |
+//! | is small enough to count, and nearly every id is a job | new ids, less the growth of the unfinished jobs | the newest rows |
 //! | is too large to count | its pages, and the server's count of deleted rows | the same |
 //! | is any other | the newest rows | the same |
+//!
+//! If the library deletes done jobs, a job counts as a success when it disappears and no job of its type has failed.
 //!
 //! The rate in comes from the ids' sequence, or without one from the server's count of inserts, which lags by about 10 s.
 //! Where retries or upserts use up many ids, it's Done plus the growth of the queue.

@@ -248,7 +248,9 @@ pub(in crate::queue) async fn find_missing(
     let trials = Vec::from_iter(trials.iter().filter(|(figure, _)| !missing.has(*figure)));
     let plans = async {
         // Behind a lock, each plan would wait for its own time limit.
-        if let Some((_, first)) = trials.first().filter(|_| session.lock_timeouts() > 0) {
+        if session.lock_timeouts() > 0
+            && let Some((_, first)) = trials.first()
+        {
             first.plan(session, AS_MONITOR, CAPPED_COUNT).await?;
         }
         try_join_all(trials.iter().map(async |(figure, trial)| {

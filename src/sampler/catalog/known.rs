@@ -39,7 +39,8 @@ pub(in crate::sampler) fn limit_passes(session: &Session, probe: Duration, queue
     let partitions = queues.iter().map(Queue::partitions).max().unwrap_or(0);
     let planning =
         (PLANNING_PER_PARTITION * partitions.saturating_sub(FEW_PARTITIONS)).min(LONGEST_PLANNING);
-    let (statement, lock) = (probe + planning, server_figures::lock_limit(probe));
+    let statement = probe + planning;
+    let lock = server_figures::lock_limit(probe);
     server_figures::set_limits(session, statement.as_millis(), lock.as_millis());
 }
 

@@ -27,7 +27,8 @@ pub(super) fn rate_of(ui: Ui<'_>, curve: Curve) -> String {
 
 /// Whether a rate has been above 0.
 pub(super) fn has_lately(ui: Ui<'_>, curve: Curve) -> bool {
-    let (span, now) = (Duration::from_secs(LATELY_S), ui.app.shown_now(ui.now).mono);
+    let span = Duration::from_secs(LATELY_S);
+    let now = ui.app.shown_now(ui.now).mono;
     ui.app.series().and_then(|series| series.mean(curve, span, now)).is_some_and(|rate| rate > 0.0)
 }
 

@@ -1,6 +1,7 @@
 //! How many lines each section of the page gets.
 //!
-//! Each list gets a few rows, and then the one with the focus gets the rest of its own. Spare lines go to the workers' graphs if they show anything, and then to the details.
+//! Each list gets a few rows, and then the one with the focus gets the rest of its own.
+//! Spare lines go to the workers' graphs if they show anything, and then to the details.
 //! In a high window, the details always have a few.
 
 /// The line of a list's column heads.

@@ -5,7 +5,8 @@
 //! | a problem began, or became critical | the problem. If it returns within 5 minutes, its entry counts that |
 //! | a problem ended | the recovery, however many alerts end with it |
 //! | somebody acted | the action and its result. A drain has one for its start, and one for its end |
-//! | a worker came, went or reconnected | the workers that came or went together. Each worker's reconnects are counted in one entry. Another entry says when the jobs of one that left were taken over |
+//! | a worker came, went or reconnected | the workers that came or went together, and each worker's reconnects |
+//! | the jobs of a worker that left were taken over | that takeover |
 //! | pgwake lost the database, or the server restarted or failed over | the outage |
 //! | pgwake couldn't do something, or its drain lost a job | each cause, with a count |
 //! | the drain's fallback scan found jobs that had no wake-up | all of them, with a count |
