@@ -9,7 +9,7 @@ use super::start::{Guesses, Start, Waits, prefer_table};
 use super::state::State;
 use crate::cli::{Connect, Failure, Options, first_contact};
 use crate::diagnosis::{Level, QueueWatch, Watch};
-use crate::model::{ListenState, Message, MessageSink, Reading, Sample};
+use crate::model::{ListenState, Message, MessageSink, Reading, Sample, Trouble};
 use crate::queue;
 use crate::sampler::{Depth, Progress, Runner, Sampler, Setup};
 
@@ -201,10 +201,17 @@ fn is_at_rest(sample: &Sample) -> bool {
 
 /// Whether the queue is idle, or has stopped long ago. Neither its rates nor its wake-ups can then change the verdict.
 fn stands_still(watch: &Watch, sample: &Sample) -> bool {
-    let is_zero = |rate: &Reading<f64>| rate.value().is_none_or(|rate| *rate <= 0.0);
-    let is_idle = is_at_rest(sample) && is_zero(&sample.flow.arrived) && is_zero(&sample.flow.done);
+    let is_idle = is_at_rest(sample) && is_settled(&sample.flow.arrived) && is_settled(&sample.flow.done);
     let stopped_s = watch.assessment(sample).harms.table.stopped_s;
     is_idle || stopped_s.is_some_and(|seconds| seconds >= LONG_STOP_S)
+}
+
+/// Whether a rate is 0, or the table doesn't have it. Another sample may bring one that wasn't read.
+fn is_settled(rate: &Reading<f64>) -> bool {
+    match rate.value() {
+        Some(rate) => *rate <= 0.0,
+        None => matches!(rate.trouble(), Some(Trouble::NotApplicable(_))),
+    }
 }
 
 /// Whether the wake-ups of each queue with waiting jobs were counted, or can't be.
