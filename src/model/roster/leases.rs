@@ -132,7 +132,9 @@ impl Roster {
         let Some((first_session, start)) = self.first_session.start().zip(lease.known_start()) else {
             return false;
         };
-        if self.ways.may_disconnect || first_session - start <= SAME_CONNECT {
+        let keep_sessions = !self.ways.may_disconnect || self.has_listener;
+        let tolerance = if lease.since.is_some() { SAME_CONNECT } else { SAME_START };
+        if !keep_sessions || first_session - start <= tolerance {
             return false;
         }
         if self.possible_holders(lease).any(|worker| self.has_outlasted(worker, first_session)) {

@@ -47,6 +47,8 @@ pub(crate) struct Roster {
     pub(super) places: HashMap<String, Vec<usize>>,
     pub(super) ended_sessions: Vec<EndedSession>,
     pub(super) first_session: FirstSession,
+    /// Whether a worker listens. It keeps that session on any table, however long its jobs take.
+    pub(super) has_listener: bool,
     pub(super) last_arrival: Option<DateTime<Utc>>,
     /// By the job's id.
     pub(super) orphans: HashMap<String, Orphan>,

@@ -35,6 +35,7 @@ impl Roster {
                 || holders.iter().any(|it| !Holder::is_name(&it.name)),
             ended_sessions: sessions::ended(&self.ended_sessions, sample),
             first_session: self.first_session.next(sample),
+            has_listener: sample.activity.sessions.current().is_some_and(|sessions| sessions.listeners > 0),
             last_arrival: sample
                 .clients
                 .arrivals

@@ -195,3 +195,17 @@ fn new_sessions_prove_no_restart_while_an_older_worker_sends_heartbeats() {
         assert_eq!(evidence == WorkerEvidence::OthersRestarted, has_restarted, "{workers:?}");
     }
 }
+
+#[test]
+fn workers_that_listen_keep_a_session_on_any_table() {
+    for (listeners, first_started, has_restarted) in [(1, 11, true), (1, 5, false), (0, 50, false)] {
+        let mut held = Lease { since: None, ..lease("w1", 10) };
+        held.run.first_seen = Some(at(10));
+        let mut sample = with_leases(60, std::slice::from_ref(&held));
+        let first_started = Some(at(first_started));
+        let sessions = WorkerSessions { workers: 2, listeners, first_started, ..WorkerSessions::default() };
+        sample.activity.sessions = Reading::exact(sessions, at(60));
+        let evidence = Roster::of(&sample).of_lease(&held).evidence;
+        assert_eq!(evidence == WorkerEvidence::OthersRestarted, has_restarted, "{sessions:?}");
+    }
+}
