@@ -74,8 +74,11 @@ impl Run {
         }
         // Samples that are far apart miss the last moments of a lease.
         let gap = next.since.zip(self.lease.expires).map(|(start, end)| start - end);
+        // Without a start to go by, a job that had failed in those moments would have a new due time.
+        let shows_no_failure = ways.on_failure() == OnFailure::Waits
+            || next.since.is_none() && next.run.due == self.lease.run.due;
         let follows_expiry = gap.is_some_and(|gap| (TimeDelta::zero()..=MOMENT).contains(&gap))
-            || ways.on_failure() == OnFailure::Waits && self.lease.is_expired(sample.taken_at);
+            || shows_no_failure && self.lease.is_expired(sample.taken_at);
         follows_expiry || self.has_lapsed(sample.taken_at) || ways.on_failure() == OnFailure::Replaces
     }
 }
@@ -531,6 +534,26 @@ mod tests {
             let run = sample.leases.value().unwrap()[0].run;
             assert_eq!(run.taken_over_after_s.is_some(), second > 30);
             assert_eq!(run.is_taken_over_again, second > 60);
+        }
+    }
+
+    #[test]
+    fn without_starts_a_new_lease_is_a_takeover_unless_its_job_was_put_off() {
+        for (due, is_taken_over) in [(0, true), (29, false)] {
+            let mut watch = RunWatch::default();
+            let mut sample = Sample::empty("jobs", at(0));
+            sample.ways.is_foreign = true;
+            for second in (1..=31).step_by(5) {
+                let start = second / 30 * 30;
+                let mut held =
+                    Lease { token: start.to_string(), expires: Some(at(start + 30)), ..lease(1, 0) };
+                held.since = None;
+                held.run.due = Some(at(due.min(start)));
+                sample.taken_at = at(second);
+                sample.leases = Reading::exact(vec![held], at(second));
+                watch.update(&mut sample);
+            }
+            assert_eq!(sample.leases.value().unwrap()[0].run.taken_over_after_s.is_some(), is_taken_over);
         }
     }
 

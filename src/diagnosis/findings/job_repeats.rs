@@ -6,7 +6,7 @@ use crate::diagnosis::leases::{lost_runs, second_run};
 use crate::diagnosis::rule::remedy::{Remedy, can_give_up_running};
 use crate::diagnosis::rule::summary::Summary;
 use crate::model::constants::FEW_FAILED;
-use crate::model::{JobMatch, Repeater};
+use crate::model::{JobMatch, Lease, Repeater};
 use crate::text::{count, counted};
 
 finding! {
@@ -49,7 +49,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     if judged.verdict == Verdict::Bad {
         return judged;
     }
-    judge_second_runs(facts).or_else(|| judge_watched_runs(facts)).unwrap_or(judged)
+    if let Some(seen) =
+        judge_second_runs(facts, second_run::is_worrying).or_else(|| judge_watched_runs(facts))
+    {
+        return seen;
+    }
+    judge_second_runs(facts, second_run::is_open).map_or(judged, |open| open.pending_until(false))
 }
 
 /// For a worker that counts no attempts.
@@ -67,8 +72,8 @@ fn judge_watched_runs(facts: Facts<'_>) -> Option<Judged> {
     Some(judged.because(format!("job {}{kind} {seen} · {}", job.id, facts.waiting())))
 }
 
-fn judge_second_runs(facts: Facts<'_>) -> Option<Judged> {
-    let mut leases = facts.leases().iter().filter(|lease| second_run::is_worrying(facts, lease));
+fn judge_second_runs(facts: Facts<'_>, counts: fn(Facts<'_>, &Lease) -> bool) -> Option<Judged> {
+    let mut leases = facts.leases().iter().filter(|lease| counts(facts, lease));
     let first = leases.next()?;
     let mut judged = Judged::bad(counted(leases.count() as u64 + 1, "job"));
     judged.title = Some("a job may run twice");
@@ -124,4 +129,29 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String
         return lost_runs::describe(facts, job);
     }
     format!("was started {} times, and comes back again and again", count(job.attempts))
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::calm;
+    use crate::diagnosis::{Level, Watch};
+    use crate::model::{Lease, Reading};
+
+    #[test]
+    fn a_takeover_is_pending_until_the_second_run_lasts() {
+        for (run_s, level) in [(0, Level::Ok), (5, Level::Warn)] {
+            let mut sample = calm("outbox");
+            let mut lease = Lease { id: "7".to_owned(), ..Lease::default() };
+            lease.run.first_seen = Some(sample.taken_at - TimeDelta::seconds(run_s));
+            lease.run.is_start_seen = true;
+            lease.run.taken_over_after_s = Some(120.0);
+            sample.counts.running = Reading::exact(1, sample.taken_at);
+            sample.leases = Reading::exact(vec![lease], sample.taken_at);
+            let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
+            assert_eq!((verdict.name, verdict.level), ("job-repeats", level), "{verdict:?}");
+        }
+    }
 }

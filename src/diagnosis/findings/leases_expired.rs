@@ -14,6 +14,7 @@ use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{NextStep, Summary};
 use crate::diagnosis::state::workers::presence::presence;
 use crate::diagnosis::words::with_job;
+use crate::model::constants::PICK_UP_S;
 use crate::model::{Presence, Quality, Rescuer, Sample};
 use crate::text::{ago, counted};
 
@@ -54,7 +55,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     if first.is_none() || *expired == 0 || is_by_claim && is_claimed_soon || is_freed_soon {
         return Judged::good(figure);
     }
+    let is_being_taken = facts.may_claim_take_leases() && overdue <= PICK_UP_S;
     Judged { is_consequence: is_consequence(facts), ..describe(facts, figure) }
+        .pending_until(!is_being_taken)
 }
 
 fn is_consequence(facts: Facts<'_>) -> bool {
@@ -107,4 +110,30 @@ fn first_expiry(s: &Sample) -> String {
 
 fn began(clues: Clues<'_>) -> Option<Since> {
     clues.first_expiry().map(Since::at)
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::calm;
+    use crate::diagnosis::{Level, Watch};
+    use crate::model::{Lease, Reading};
+
+    #[test]
+    fn an_application_s_claim_gets_a_moment_to_take_an_expired_lease() {
+        for (overdue_s, level) in [(1, Level::Ok), (5, Level::Warn)] {
+            let mut sample = calm("outbox");
+            sample.ways.is_foreign = true;
+            sample.ways.customs.may_claim_expired_leases = true;
+            sample.workers = Reading::exact(Vec::new(), sample.taken_at);
+            let expires = Some(sample.taken_at - TimeDelta::seconds(overdue_s));
+            sample.leases = Reading::exact(vec![Lease { expires, ..Lease::default() }], sample.taken_at);
+            sample.counts.running = Reading::exact(1, sample.taken_at);
+            sample.counts.expired = Reading::exact(1, sample.taken_at);
+            let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
+            assert_eq!((verdict.name, verdict.level), ("leases-expired", level), "{verdict:?}");
+        }
+    }
 }

@@ -20,7 +20,7 @@ impl Facts<'_> {
     }
 
     /// Whether a claim takes a lease once it has ended. An application that writes the end into its row probably has such a claim.
-    fn may_claim_take_leases(&self) -> bool {
+    pub(in crate::diagnosis) fn may_claim_take_leases(&self) -> bool {
         let ways = &self.sample.ways;
         match self.rescuer() {
             Some(rescuer) => rescuer == Rescuer::Claim,

@@ -7,9 +7,19 @@ use crate::text::age;
 /// If the second run ends within this many seconds, the first one didn't lack time.
 const QUICK_S: f64 = 2.0;
 
+/// Whether the job was taken from a run that may go on, and only this one's length will tell why. Where a failed job waits
+/// for its lease to end, every retry looks like that.
+pub(in crate::diagnosis) fn is_open(facts: Facts<'_>, lease: &Lease) -> bool {
+    is_taken_over(facts, lease) && facts.sample.ways.on_failure() != OnFailure::Waits
+}
+
+fn is_taken_over(facts: Facts<'_>, lease: &Lease) -> bool {
+    lease.run.taken_over_after_s.is_some() && !facts.roster().is_inherited(lease)
+}
+
 /// Whether the job seems to need more time than its lease gives it.
 pub(in crate::diagnosis) fn is_worrying(facts: Facts<'_>, lease: &Lease) -> bool {
-    if lease.run.taken_over_after_s.is_none() || facts.roster().is_inherited(lease) {
+    if !is_taken_over(facts, lease) {
         return false;
     }
     if lease.run.is_taken_over_again {
@@ -25,7 +35,12 @@ pub(in crate::diagnosis) fn is_worrying(facts: Facts<'_>, lease: &Lease) -> bool
 
 /// `was handed out again after 1m33s, …`, if pgwake saw that happen.
 pub(in crate::diagnosis) fn seen(facts: Facts<'_>, lease: &Lease) -> Option<String> {
-    Some(format!("was handed out again after {}, {}", age(lease.run.taken_over_after_s?), danger(facts)))
+    let bound = if lease.since.is_some() { "" } else { "at least " };
+    Some(format!(
+        "was handed out again after {bound}{}, {}",
+        age(lease.run.taken_over_after_s?),
+        danger(facts)
+    ))
 }
 
 /// `may have been handed out again, …`, if an earlier run has left no error, and a whole lease fits before this one.
