@@ -75,10 +75,11 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         others => format!(" · and {}", s.quality_of_leases().counted(others as u64, "other job")),
     };
     let is_beyond_limit = long.iter().any(|(_, run)| !matches!(run.limit.basis, Basis::OwnPast { .. }));
-    let is_ripe = is_beyond_limit || run.seconds >= STOPPED_AFTER_S || facts.waits().latest.is_late();
+    let has_lasted = long.iter().any(|(_, run)| run.seconds >= STOPPED_AFTER_S && !run.may_be_new);
+    let is_ripe = is_beyond_limit || has_lasted || facts.waits().latest.is_late();
     let mut judged =
         Judged::bad(s.quality_of_leases().counted(long.len() as u64, "job")).pending_until(is_ripe);
-    judged.case.ripe_in_s = Some((STOPPED_AFTER_S - run.seconds).ceil() as u64);
+    judged.case.ripe_in_s = (!run.may_be_new).then_some((STOPPED_AFTER_S - run.seconds).ceil() as u64);
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job is probably stuck");
     }

@@ -10,7 +10,8 @@
 //! 5. a general limit, which is shorter if other jobs get done. The type's older runs can move it.
 //!
 //! A doubt counts for the job. While its own heartbeats come, only the first three apply. A run without a recorded start is as long
-//! as pgwake has watched it. The row's other times date it only if no backlog could have delayed its start.
+//! as pgwake has watched it. The row's other times date it only if no backlog could have delayed its start: its type's last jobs
+//! show how long one waits, and without them a backlog may have lasted for a quarter of an hour.
 //!
 //! A limit that passed while the table was locked doesn't count, until the worker has had time to catch up.
 //!
@@ -28,6 +29,8 @@ use crate::model::{Death, Lease, OnFailure, Roster, WorkerEvidence};
 
 /// A job without a recorded start may have waited this long in a backlog that has left no trace.
 const LONGEST_BACKLOG_S: f64 = 6.0 * 3_600.0;
+/// However quick its type is, a run may take this long.
+const QUICK_RUN_S: f64 = 2.0;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
@@ -49,6 +52,8 @@ pub(crate) struct LongRun {
     pub is_worker_alive: bool,
     /// Whether the row has a column for heartbeats, and this run has written none.
     pub lacks_heartbeat: bool,
+    /// Whether it may still be a usual run that began a moment ago, as after a release. Watching it tells.
+    pub may_be_new: bool,
 }
 
 /// Where the length of a run comes from.
@@ -166,20 +171,22 @@ impl<'a> LeaseJudge<'a> {
         let lacks_heartbeat = silent_s.is_none() && self.facts.sample.ways.has_job_heartbeats;
         let is_worker_alive = self.roster.is_kept_alive(lease);
         let limit = self.limit_of_replaced(lease).or_else(|| self.limit(lease, is_worker_alive))?;
-        let mut shortest_by_hint_s = BESIDE_OTHERS_S;
+        let dated = |seconds, dated_by| LongRun {
+            seconds,
+            dated_by,
+            limit,
+            is_worker_alive,
+            lacks_heartbeat,
+            may_be_new: false,
+        };
+        let mut unseen_backlog_s = BESIDE_OTHERS_S;
         if let Some(seconds) = silent_s {
             let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
             let allowed_s =
                 allowed_s.max(self.facts.sample.ways.heartbeat_gap_s().unwrap_or(0.0) * MISSED_BEATS);
             if seconds > allowed_s {
                 let limit = RunLimit { seconds: allowed_s, basis: Basis::Heartbeat };
-                return Some(LongRun {
-                    seconds,
-                    dated_by: DatedBy::Start,
-                    limit,
-                    is_worker_alive: false,
-                    lacks_heartbeat,
-                });
+                return Some(LongRun { limit, is_worker_alive: false, ..dated(seconds, DatedBy::Start) });
             }
             if !matches!(limit.basis, Basis::Configured | Basis::Timeout | Basis::ReplacedHolder) {
                 // A job that's alive isn't compared with others. But a library's heartbeats come from another thread.
@@ -187,14 +194,14 @@ impl<'a> LeaseJudge<'a> {
                 if ways.library.is_none() || !ways.leases_follow_heartbeats() {
                     return None;
                 }
-                shortest_by_hint_s = LONGEST_BACKLOG_S;
+                unseen_backlog_s = LONGEST_BACKLOG_S;
             }
         }
         if let Some(seconds) = lease.known_run_s(now)
             && seconds > limit.seconds
         {
             let dated_by = if lease.since.is_some() { DatedBy::Start } else { DatedBy::Watching };
-            return Some(LongRun { seconds, dated_by, limit, is_worker_alive, lacks_heartbeat });
+            return Some(dated(seconds, dated_by));
         }
         // Behind a backlog, an old job may have started just now.
         let has_backlog = self.facts.waits().longest_s > self.facts.limits.oldest_ready_s;
@@ -202,11 +209,20 @@ impl<'a> LeaseJudge<'a> {
             return None;
         }
         let seconds = (now - lease.run.not_before?).as_seconds_f64();
-        let waited_s = self.facts.flow_of(&lease.job_type).longest_wait_s.unwrap_or(0.0);
-        let waited_s = waited_s.max(self.facts.wait_limit(Some(&lease.job_type)));
-        let long =
-            LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive, lacks_heartbeat };
-        (seconds > (limit.seconds + waited_s).max(shortest_by_hint_s)).then_some(long)
+        let seen_wait_s = self.facts.flow_of(&lease.job_type).longest_wait_s;
+        let waited_s = seen_wait_s.unwrap_or(0.0).max(self.facts.wait_limit(Some(&lease.job_type)));
+        if seconds <= limit.seconds + waited_s {
+            return None;
+        }
+        let long = dated(seconds, DatedBy::OtherTimes);
+        match limit.basis {
+            _ if seconds > unseen_backlog_s => Some(long),
+            Basis::OwnPast { usual_s } if seen_wait_s.is_some() && silent_s.is_none() => Some(LongRun {
+                may_be_new: lease.known_run_s(now) <= Some(usual_s.max(QUICK_RUN_S)),
+                ..long
+            }),
+            _ => None,
+        }
     }
 
     /// The limit that a job has passed, if its holder has no session and starts no jobs, or has a successor.
@@ -227,7 +243,8 @@ impl<'a> LeaseJudge<'a> {
     /// Whether a few more samples may show that the job is stuck: by the usual time of its type, or by its holder's successors.
     pub(in crate::diagnosis) fn may_prove_stuck(&mut self, lease: &'a Lease) -> bool {
         let lacks_usual_time = lease.run.is_overtaken && self.uncompared_s(lease) >= Some(STOPPED_AFTER_S);
-        lacks_usual_time || self.may_prove_replaced(lease)
+        let may_be_new = self.long_run(lease).is_some_and(|run| run.may_be_new);
+        lacks_usual_time || may_be_new || self.may_prove_replaced(lease)
     }
 
     fn may_prove_replaced(&self, lease: &Lease) -> bool {

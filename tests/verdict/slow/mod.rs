@@ -9,4 +9,5 @@ mod records;
 mod sampler;
 mod side_evidence;
 mod stuck_leases;
+mod undated_runs;
 mod verdicts;
