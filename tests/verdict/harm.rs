@@ -186,5 +186,5 @@ async fn a_crash_loop_pages_although_its_reaper_lets_no_run_get_long() {
     ))
     .await;
     let ran = own.run(&["check", "--table", "tasks"]);
-    assert!(ran.code == 2 && ran.out.contains("no sign of work for"), "{ran:?}");
+    assert!(ran.code == 2 && ran.out.contains("ended without a result 199 times"), "{ran:?}");
 }

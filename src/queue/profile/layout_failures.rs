@@ -3,9 +3,10 @@
 //! Example: a relay takes only rows with fewer than five attempts. Nothing but its code knows that, so a row with five
 //! attempts is in no state. It has an error and no end, so it has failed, whether it's tried again or not.
 
-use super::layout::Role;
+use super::layout::{AttemptsCount, Role};
 use super::layout_sql::{LayoutSql, Rule, any};
 use super::library::RowSource;
+use super::shape::Kind;
 use super::vocabulary::usual_words;
 use crate::model::JobState;
 use crate::text::quote_literal;
@@ -14,6 +15,31 @@ use crate::text::quote_literal;
 const FEW_ROWS: f64 = 300_000.0;
 
 impl LayoutSql<'_> {
+    /// A column that has a value from the start holds an empty text in place of null.
+    pub(in crate::queue) fn error(self) -> Option<String> {
+        let column = self.column(Role::LastError)?;
+        if column.kind == Kind::Text && (column.not_null || column.default.is_some()) {
+            return Some(format!("nullif({}, '')", column.sql()));
+        }
+        Some(column.sql())
+    }
+
+    /// Earlier claims that left no error had no result. If a claim may clear the error, a job that was put off has probably failed.
+    pub(in crate::queue) fn lost_runs(self, may_clear_error: bool) -> Option<String> {
+        if self.layout.has(Role::Expiries) || self.layout.attempts_count == Some(AttemptsCount::Failures) {
+            return None;
+        }
+        let attempts = self.column(Role::Attempts).filter(|column| column.kind.is_number())?.sql();
+        let mut has_failed = self.has_error()?;
+        if may_clear_error
+            && let Some(due) = self.time(Role::RunAt)
+            && let Some(created) = self.time(Role::CreatedAt)
+        {
+            has_failed += &format!(" or {due} - interval '1 second' > {created}");
+        }
+        Some(format!("case when ({has_failed}) is not true then {attempts} - 1 end"))
+    }
+
     fn has_error(self) -> Option<String> {
         Some(format!("({})::text not in ('', 'null', '[]', '{{}}')", self.column(Role::LastError)?.sql()))
     }

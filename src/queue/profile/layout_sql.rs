@@ -6,7 +6,7 @@ use super::JOB_ID;
 use super::absent::no_time;
 use super::creation::records_creation;
 use super::hold::Hold;
-use super::layout::{AttemptsCount, Clock, Layout, Role, STATES};
+use super::layout::{Clock, Layout, Role, STATES};
 use super::library::{JobSql, LeaseSql, Library, RowSource, UnknownTimes};
 use super::shape::{Column, Kind, Shape};
 use crate::model::{JobState, Trouble};
@@ -503,28 +503,12 @@ impl<'a> LayoutSql<'a> {
             finished_at: first_set(ends),
             failed_at,
             cancelled_at: first_set(self.cancel_marks().filter_map(|column| self.time_of(column).ok())),
-            error: sql(Role::LastError),
+            error: self.error(),
             payload: sql(Role::Payload),
             key: sql(Role::Key),
-            lost_runs: self.lost_runs(),
+            lost_runs: self.lost_runs(true),
             ..JobSql::default()
         }
-    }
-
-    /// Earlier claims that left no error had no result. A claim may clear the error, but a failure also puts its job off.
-    fn lost_runs(self) -> Option<String> {
-        if self.layout.has(Role::Expiries) || self.layout.attempts_count == Some(AttemptsCount::Failures) {
-            return None;
-        }
-        let attempts = self.column(Role::Attempts).filter(|column| column.kind.is_number())?.sql();
-        let error = self.column(Role::LastError)?.sql();
-        let (due, created) = (self.time(Role::RunAt)?, self.time(Role::CreatedAt)?);
-        if due == created {
-            return None;
-        }
-        Some(format!(
-            "case when {error} is null and {due} - interval '1 second' <= {created} then {attempts} - 1 end"
-        ))
     }
 
     fn lease(self) -> LeaseSql {

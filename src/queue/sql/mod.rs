@@ -94,6 +94,8 @@ pub(super) fn plain_library(p: WorkTable<'_>, types: &mut Types, shape: &Shape) 
     let sql = LayoutSql { layout: p.layout, shape, clocks: &clocks };
     library.job.updated_at = sql.time(Role::UpdatedAt);
     library.job.heartbeat_at = sql.time(Role::HeartbeatAt);
+    library.job.error = sql.error();
+    library.job.lost_runs = sql.lost_runs(p.is_hand_written());
     sql.add_actions(&mut library);
     types.writes = sql.work_writes(&[]);
     library

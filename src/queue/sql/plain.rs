@@ -45,13 +45,11 @@ impl Builder<'_> {
                 created_at: column(Role::CreatedAt),
                 started_at: column(Role::StartedAt),
                 finished_at: column(Role::FinishedAt).or(column(Role::DoneAt)),
-                error: column(Role::LastError),
                 payload: column(Role::Payload),
                 key: column(Role::Key),
                 run_at: run_at.clone(),
                 id: id.clone(),
                 waits_for: None,
-                lost_runs: self.lost_runs(),
                 ..JobSql::default()
             },
             states,
@@ -93,15 +91,5 @@ impl Builder<'_> {
         let further = self.further_words().map(|(_, word)| word.as_str());
         let words = self.p.written_words().into_iter().chain(further).map(quote_literal);
         format!("{} in ({})", self.p.status(), words.collect::<Vec<_>>().join(", "))
-    }
-
-    /// In a table that counts claims, earlier attempts without an error had no result.
-    fn lost_runs(&self) -> Option<String> {
-        let p = self.p;
-        let counts_claims =
-            p.column(Role::Expiries).is_none() && p.column(Role::Attempts).is_some() && p.counts_crashes();
-        let error = p.column(Role::LastError).filter(|_| counts_claims)?;
-        let attempts = self.types.whole(p, p.column(Role::Attempts));
-        Some(format!("case when {} is null then {attempts} - 1 end", p.t(error)))
     }
 }

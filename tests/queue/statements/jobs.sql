@@ -2048,9 +2048,9 @@ select left(r.id, 1024) as id, left(r.kind, 512) as kind, r.attempts, r.lost, (s
        r.backs_off is true and r.lost >= 2 is not true as backs_off,
        r.age_s, left(r.previous_holder, 512) as previous_holder
 from (
-  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8, (t."last_error")::text,
+  (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, (case when ((t."last_error")::text not in ('', 'null', '[]', '{}')) is not true then t."attempts" - 1 end)::int8, (t."last_error")::text,
           true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz) < -30), nullif(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), 0)::float8, (null)::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1::int8) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (case when t."last_error" is null then t."attempts"::int8 - 1 end)::int8 >= 2)
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1::int8) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (case when ((t."last_error")::text not in ('', 'null', '[]', '{}')) is not true then t."attempts" - 1 end)::int8 >= 2)
   union all
   (select (t."id")::text, coalesce((t."job_type")::text, ''), (t."attempts"::int8)::int8, null::int8, (t."last_error")::text,
           true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz) < -30), nullif(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), 0)::float8, (null)::text
