@@ -225,3 +225,18 @@ fn knows_wakeups(watch: &Watch) -> bool {
     }
     true
 }
+
+#[cfg(test)]
+mod tests {
+    use chrono::DateTime;
+
+    use super::*;
+
+    #[test]
+    fn a_rate_that_was_not_read_needs_another_sample() {
+        assert!(is_settled(&Reading::exact(0.0, DateTime::UNIX_EPOCH)));
+        assert!(is_settled(&Reading::unknown(Trouble::NotApplicable("no column".to_owned()))));
+        assert!(!is_settled(&Reading::exact(0.5, DateTime::UNIX_EPOCH)));
+        assert!(!is_settled(&Reading::unknown(Trouble::TimedOut)));
+    }
+}

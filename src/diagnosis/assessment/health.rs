@@ -5,6 +5,7 @@ use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::harm::Excuse;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::diagnosis::leases::uncompared::longest_suspected_run;
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
@@ -459,7 +460,9 @@ fn doubt_about_runs(facts: Facts<'_>) -> Option<String> {
             return Some(format!("job {}'s worker may have gone: {why}", lease.id));
         }
     }
-    let (lease, seconds) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
+    let Some((lease, seconds)) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
+        return longest_suspected_run(facts).map(|run| format!("a job was {}", run.describe()));
+    };
     let has = if lease.since.is_some() || lease.run.is_start_seen { "has" } else { "may have" };
     Some(format!("a job {has} run for {}, usual time unknown", age(seconds)))
 }

@@ -133,23 +133,21 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String
 
 #[cfg(test)]
 mod tests {
-    use chrono::TimeDelta;
+    use chrono::{DateTime, TimeDelta};
 
     use crate::config::Thresholds;
-    use crate::diagnosis::findings::calm;
+    use crate::diagnosis::findings::calm_with;
     use crate::diagnosis::{Level, Watch};
-    use crate::model::{Lease, Reading};
+    use crate::model::Lease;
 
     #[test]
     fn a_takeover_is_pending_until_the_second_run_lasts() {
         for (run_s, level) in [(0, Level::Ok), (5, Level::Warn)] {
-            let mut sample = calm("outbox");
             let mut lease = Lease { id: "7".to_owned(), ..Lease::default() };
-            lease.run.first_seen = Some(sample.taken_at - TimeDelta::seconds(run_s));
+            lease.run.first_seen = Some(DateTime::UNIX_EPOCH - TimeDelta::seconds(run_s));
             lease.run.is_start_seen = true;
             lease.run.taken_over_after_s = Some(120.0);
-            sample.counts.running = Reading::exact(1, sample.taken_at);
-            sample.leases = Reading::exact(vec![lease], sample.taken_at);
+            let sample = calm_with("outbox", lease);
             let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
             assert_eq!((verdict.name, verdict.level), ("job-repeats", level), "{verdict:?}");
         }

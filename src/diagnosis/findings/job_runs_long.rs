@@ -7,13 +7,13 @@ use crate::diagnosis::leases::rescue::Takeover;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
-use crate::diagnosis::leases::uncompared::uncompared_runs;
+use crate::diagnosis::leases::uncompared::{longest_suspected_run, uncompared_runs};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::workers::words::how_likely_gone;
 use crate::diagnosis::words;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{Lease, WorkerEvidence, WorkerStatus};
-use crate::text::age;
+use crate::text::{age, counted};
 
 finding! {
     name: "job-runs-long",
@@ -55,7 +55,7 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
     }
     let Some((lease, run)) = long.iter().max_by(|a, b| a.1.seconds.total_cmp(&b.1.seconds)) else {
         if !s.activity.are_leases_cut
-            && let Some(pending) = judge_uncompared(facts)
+            && let Some(pending) = judge_uncompared(facts).or_else(|| judge_suspected(facts))
         {
             return pending;
         }
@@ -75,11 +75,11 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         others => format!(" · and {}", s.quality_of_leases().counted(others as u64, "other job")),
     };
     let is_beyond_limit = long.iter().any(|(_, run)| !matches!(run.limit.basis, Basis::OwnPast { .. }));
-    let has_lasted = long.iter().any(|(_, run)| run.seconds >= STOPPED_AFTER_S && !run.may_be_new);
+    let has_lasted = long.iter().any(|(_, run)| run.seconds >= STOPPED_AFTER_S);
     let is_ripe = is_beyond_limit || has_lasted || facts.waits().latest.is_late();
     let mut judged =
         Judged::bad(s.quality_of_leases().counted(long.len() as u64, "job")).pending_until(is_ripe);
-    judged.case.ripe_in_s = (!run.may_be_new).then_some((STOPPED_AFTER_S - run.seconds).ceil() as u64);
+    judged.case.ripe_in_s = Some((STOPPED_AFTER_S - run.seconds).ceil() as u64);
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job is probably stuck");
     }
@@ -132,6 +132,14 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
     let judged = Judged { title: Some("a job runs long"), ..Judged::bad(jobs) }.pending_until(false);
     Some(judged.blaming(Culprit::of_lease(lease)).because(evidence.join(" · ")))
+}
+
+/// It's pending until the job ends, or has been watched for long enough.
+fn judge_suspected(facts: Facts<'_>) -> Option<Judged> {
+    let run = longest_suspected_run(facts)?;
+    let judged = Judged { title: Some("a job may be stuck"), ..Judged::bad(counted(1, "job")) };
+    let detail = format!("{} · {}", run.describe(), words::describe_job(run.lease));
+    Some(judged.pending_until(false).blaming(Culprit::of_lease(run.lease)).because(detail))
 }
 
 /// A session that may have been another worker's says less than its own missing claims.
@@ -196,4 +204,64 @@ pub(in crate::diagnosis) fn describe(
         evidence.push("no start is recorded; its other times are a hint".to_owned());
     }
     evidence
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::{DateTime, TimeDelta};
+
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::calm_with;
+    use crate::diagnosis::leases::counts::stuck_leases;
+    use crate::diagnosis::{Level, Watch};
+    use crate::model::{Attempts, Reading, Sample, TypeOutcomes};
+
+    /// A job that was due six minutes ago. Its row has no start.
+    fn late_look(attempts: i64, watched_s: i64, others_waited_s: Option<f64>) -> Sample {
+        let now = DateTime::UNIX_EPOCH;
+        let mut lease = Lease { id: "7".to_owned(), attempts: Some(attempts), ..Lease::default() };
+        lease.run.not_before = Some(now - TimeDelta::minutes(6));
+        lease.run.first_seen = Some(now - TimeDelta::seconds(watched_s));
+        let mut sample = calm_with("work_queue", lease);
+        if others_waited_s.is_some() {
+            let of_type = TypeOutcomes {
+                runs: 50,
+                longest_run_s: Some(0.1),
+                longest_wait_s: others_waited_s,
+                ..TypeOutcomes::default()
+            };
+            sample.activity.attempts =
+                Reading::exact(Attempts { types: vec![of_type], ..Attempts::default() }, now);
+        }
+        sample
+    }
+
+    fn stuck_jobs(sample: &Sample) -> usize {
+        stuck_leases(Facts::new(sample, &Thresholds::default(), 30.0)).by_job.len()
+    }
+
+    #[test]
+    fn a_first_run_that_later_jobs_have_left_behind_is_stuck() {
+        let sample = late_look(1, 3, Some(0.1));
+        let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
+        assert_eq!((verdict.name, verdict.level), ("job-runs-long", Level::Warn), "{verdict:?}");
+        assert_eq!(stuck_jobs(&sample), 1);
+    }
+
+    #[test]
+    fn a_run_that_may_have_begun_just_now_is_pending_and_not_counted_as_stuck() {
+        for sample in [late_look(1, 0, Some(0.1)), late_look(2, 3, Some(0.1)), late_look(1, 3, None)] {
+            let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
+            assert_eq!((verdict.name, verdict.level), ("job-runs-long", Level::Ok), "{verdict:?}");
+            assert!(verdict.is_pending && verdict.detail.contains("up to 6m"), "{verdict:?}");
+            assert_eq!(stuck_jobs(&sample), 0);
+        }
+    }
+
+    #[test]
+    fn the_last_job_of_a_backlog_is_not_suspected() {
+        let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&late_look(1, 3, Some(360.0)));
+        assert!(verdict.level == Level::Ok && !verdict.is_pending, "{verdict:?}");
+    }
 }

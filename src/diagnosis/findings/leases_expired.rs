@@ -114,23 +114,20 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 
 #[cfg(test)]
 mod tests {
-    use chrono::TimeDelta;
+    use chrono::{DateTime, TimeDelta};
 
     use crate::config::Thresholds;
-    use crate::diagnosis::findings::calm;
+    use crate::diagnosis::findings::calm_with;
     use crate::diagnosis::{Level, Watch};
     use crate::model::{Lease, Reading};
 
     #[test]
     fn an_application_s_claim_gets_a_moment_to_take_an_expired_lease() {
         for (overdue_s, level) in [(1, Level::Ok), (5, Level::Warn)] {
-            let mut sample = calm("outbox");
+            let expires = Some(DateTime::UNIX_EPOCH - TimeDelta::seconds(overdue_s));
+            let mut sample = calm_with("outbox", Lease { expires, ..Lease::default() });
             sample.ways.is_foreign = true;
             sample.ways.customs.may_claim_expired_leases = true;
-            sample.workers = Reading::exact(Vec::new(), sample.taken_at);
-            let expires = Some(sample.taken_at - TimeDelta::seconds(overdue_s));
-            sample.leases = Reading::exact(vec![Lease { expires, ..Lease::default() }], sample.taken_at);
-            sample.counts.running = Reading::exact(1, sample.taken_at);
             sample.counts.expired = Reading::exact(1, sample.taken_at);
             let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
             assert_eq!((verdict.name, verdict.level), ("leases-expired", level), "{verdict:?}");

@@ -237,6 +237,15 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
     s
 }
 
+/// Like [`calm`], with one running job.
+#[cfg(test)]
+fn calm_with(queue: &str, lease: crate::model::Lease) -> crate::model::Sample {
+    let mut sample = calm(queue);
+    sample.counts.running = crate::model::Reading::exact(1, sample.taken_at);
+    sample.leases = crate::model::Reading::exact(vec![lease], sample.taken_at);
+    sample
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

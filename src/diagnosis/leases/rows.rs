@@ -106,7 +106,8 @@ fn with_step(facts: Facts<'_>, leases: &[&Lease], mut row: Summary) -> Summary {
 fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
     let leases = uncompared_runs(facts);
     if leases.is_empty() {
-        return row;
+        // A run that's only suspected may have begun a moment ago.
+        return row.without(Remedy::Release);
     }
     let roster = facts.roster();
     let are_workers_replaced = leases.iter().all(|lease| {

@@ -11,7 +11,7 @@
 //!
 //! A doubt counts for the job. While its own heartbeats come, only the first three apply. A run without a recorded start is as long
 //! as pgwake has watched it. The row's other times date it only if no backlog could have delayed its start: its type's last jobs
-//! show how long one waits, and without them a backlog may have lasted for a quarter of an hour.
+//! show how long one waits, and without them a backlog may have lasted for a quarter of an hour. Until then, it's only *suspected*.
 //!
 //! A limit that passed while the table was locked doesn't count, until the worker has had time to catch up.
 //!
@@ -52,8 +52,6 @@ pub(crate) struct LongRun {
     pub is_worker_alive: bool,
     /// Whether the row has a column for heartbeats, and this run has written none.
     pub lacks_heartbeat: bool,
-    /// Whether it may still be a usual run that began a moment ago, as after a release. Watching it tells.
-    pub may_be_new: bool,
 }
 
 /// Where the length of a run comes from.
@@ -171,14 +169,8 @@ impl<'a> LeaseJudge<'a> {
         let lacks_heartbeat = silent_s.is_none() && self.facts.sample.ways.has_job_heartbeats;
         let is_worker_alive = self.roster.is_kept_alive(lease);
         let limit = self.limit_of_replaced(lease).or_else(|| self.limit(lease, is_worker_alive))?;
-        let dated = |seconds, dated_by| LongRun {
-            seconds,
-            dated_by,
-            limit,
-            is_worker_alive,
-            lacks_heartbeat,
-            may_be_new: false,
-        };
+        let dated =
+            |seconds, dated_by| LongRun { seconds, dated_by, limit, is_worker_alive, lacks_heartbeat };
         let mut unseen_backlog_s = BESIDE_OTHERS_S;
         if let Some(seconds) = silent_s {
             let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
@@ -203,26 +195,47 @@ impl<'a> LeaseJudge<'a> {
             let dated_by = if lease.since.is_some() { DatedBy::Start } else { DatedBy::Watching };
             return Some(dated(seconds, dated_by));
         }
+        let seconds = self.hinted_s(lease, limit.seconds)?;
+        let watched_s = lease.known_run_s(now).unwrap_or(0.0);
+        let is_confirmed = self.confirmed_after_s(lease, limit).is_some_and(|after_s| watched_s > after_s);
+        (seconds > unseen_backlog_s || is_confirmed).then(|| dated(seconds, DatedBy::OtherTimes))
+    }
+
+    /// The length of a run by its row's other times, if that exceeds `allowed_s` even after a usual wait.
+    fn hinted_s(&self, lease: &Lease, allowed_s: f64) -> Option<f64> {
+        let facts = self.facts;
         // Behind a backlog, an old job may have started just now.
-        let has_backlog = self.facts.waits().longest_s > self.facts.limits.oldest_ready_s;
-        if lease.since.is_some() || lease.run.is_start_seen || has_backlog {
+        let has_backlog = facts.waits().longest_s > facts.limits.oldest_ready_s;
+        if lease.is_start_known() || has_backlog {
             return None;
         }
-        let seconds = (now - lease.run.not_before?).as_seconds_f64();
-        let seen_wait_s = self.facts.flow_of(&lease.job_type).longest_wait_s;
-        let waited_s = seen_wait_s.unwrap_or(0.0).max(self.facts.wait_limit(Some(&lease.job_type)));
-        if seconds <= limit.seconds + waited_s {
+        let seconds = (facts.sample.taken_at - lease.run.not_before?).as_seconds_f64();
+        let seen_wait_s = facts.flow_of(&lease.job_type).longest_wait_s.unwrap_or(0.0);
+        let waited_s = seen_wait_s.max(facts.wait_limit(Some(&lease.job_type)));
+        (seconds > allowed_s + waited_s).then_some(seconds)
+    }
+
+    /// How much watching confirms such a hint. A later attempt may have begun at any time, as after a release.
+    fn confirmed_after_s(&self, lease: &Lease, limit: RunLimit) -> Option<f64> {
+        let Basis::OwnPast { usual_s } = limit.basis else { return None };
+        let is_wait_known = self.facts.flow_of(&lease.job_type).longest_wait_s.is_some();
+        let is_retry = lease.attempts.is_some_and(|attempts| attempts > 1);
+        (is_wait_known && !is_retry && lease.run.heartbeat_at.is_none()).then_some(usual_s.max(QUICK_RUN_S))
+    }
+
+    /// How long a run of normal standing may have lasted, if only its row's other times say that it's too long.
+    pub(in crate::diagnosis) fn suspected_s(&mut self, lease: &'a Lease) -> Option<f64> {
+        if lease.is_start_known() || lease.run.heartbeat_at.is_some() {
             return None;
         }
-        let long = dated(seconds, DatedBy::OtherTimes);
-        match limit.basis {
-            _ if seconds > unseen_backlog_s => Some(long),
-            Basis::OwnPast { usual_s } if seen_wait_s.is_some() && silent_s.is_none() => Some(LongRun {
-                may_be_new: lease.known_run_s(now) <= Some(usual_s.max(QUICK_RUN_S)),
-                ..long
-            }),
-            _ => None,
+        let limit = self.limit(lease, false)?;
+        let is_uncompared = matches!(limit.basis, Basis::OtherJobs | Basis::NoPast)
+            && usual_run_on_record(self.facts, &lease.job_type).is_none();
+        let seconds = self.hinted_s(lease, if is_uncompared { 0.0 } else { limit.seconds })?;
+        if is_uncompared && seconds <= STOPPED_AFTER_S {
+            return None;
         }
+        matches!(self.standing(lease), Standing::Normal).then_some(seconds)
     }
 
     /// The limit that a job has passed, if its holder has no session and starts no jobs, or has a successor.
@@ -243,8 +256,9 @@ impl<'a> LeaseJudge<'a> {
     /// Whether a few more samples may show that the job is stuck: by the usual time of its type, or by its holder's successors.
     pub(in crate::diagnosis) fn may_prove_stuck(&mut self, lease: &'a Lease) -> bool {
         let lacks_usual_time = lease.run.is_overtaken && self.uncompared_s(lease) >= Some(STOPPED_AFTER_S);
-        let may_be_new = self.long_run(lease).is_some_and(|run| run.may_be_new);
-        lacks_usual_time || may_be_new || self.may_prove_replaced(lease)
+        let may_be_confirmed = self.suspected_s(lease).is_some()
+            && self.limit(lease, false).is_some_and(|limit| self.confirmed_after_s(lease, limit).is_some());
+        lacks_usual_time || may_be_confirmed || self.may_prove_replaced(lease)
     }
 
     fn may_prove_replaced(&self, lease: &Lease) -> bool {

@@ -42,7 +42,6 @@ pub(super) fn owe_for_leases<'a>(
             continue;
         }
         match judge.standing(lease) {
-            Standing::Long(run) if run.may_be_new => continue,
             Standing::Long(run) => stuck_s.push(run.seconds - run.limit.seconds),
             Standing::Expired | Standing::Orphaned(_) => stuck_s.extend(expired_s),
             Standing::Normal if comes_back_at_once(facts, lease) => {}
