@@ -401,7 +401,11 @@ fn an_applications_ssl_switch_checks_the_server_against_the_systems_roots() {
         for ran in
             [migrate("", &s.root), migrate(&own_root, &s.other), migrate("&sslmode=require", &s.other)]
         {
-            assert_eq!((ran.code, ran.err.as_str()), (0, ""), "{ran:?}");
+            // Other tests read this database, so a migration may have to wait for them.
+            assert!(
+                ran.code == 0 && ran.err.lines().all(|line| line.contains("waiting for pid")),
+                "{ran:?}"
+            );
         }
         // A root that was named replaces the system's.
         assert_eq!(migrate(&format!("&sslrootcert={}", s.other), &s.root).code, 1);

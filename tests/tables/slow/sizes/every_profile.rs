@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::advice::statements;
 use crate::effort::effort;
 use crate::program::Ran;
+use crate::support::library_scene::come_to_rest;
 use crate::support::sized_table::Reach::{Part, Whole};
 use crate::support::sized_table::{CAP, SMALL, Table, assert_keeps_promise, json};
 
@@ -55,6 +56,7 @@ async fn a_backlog_is_critical_at_any_size(table: &Table) {
             table.add("failed", jobs.failed, "'mail', 'the server is busy'").await;
         }
         table.sql("analyze").await;
+        come_to_rest(&table.client).await;
         let reaches = if ready < SMALL { &[Whole][..] } else { &[Whole, Part] };
         for reach in reaches {
             let ran = table.run_all(&[(*reach, CHECK), (*reach, STATUS)]);
@@ -144,6 +146,7 @@ async fn go_beyond_lowered_limits(name: &str) {
         table.add("failed", jobs.failed, "'mail', 'the server is busy'").await;
     }
     table.sql("analyze").await;
+    come_to_rest(&table.client).await;
     let queue = assert_figures(&table.run(Whole, STATUS), jobs);
     assert!(
         matches!(queue["diagnosis"]["level"].as_str(), Some("warning" | "critical")),
