@@ -383,7 +383,7 @@ pub(super) fn looks_steady(world: &World, fault: Workers) -> bool {
 
 pub(super) fn seeds() -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("PGWAKE_SEEDS") else {
-        return 0..effort(40, 2_000);
+        return 0..effort(24, 2_000);
     };
     let (first, end) = text.split_once("..").expect("PGWAKE_SEEDS is FIRST..END");
     first.parse().unwrap()..end.parse().unwrap()

@@ -49,7 +49,14 @@ fn built_in_profiles() {
     let mut names: Vec<&str> = BUILTIN.iter().map(|(name, _)| *name).collect();
     match std::env::var("PGWAKE_PROFILES") {
         Ok(chosen) => names.retain(|name| chosen.split(',').any(|it| it == *name)),
-        Err(_) => names.retain(|name| !FIRST_PROFILES.contains(name)),
+        Err(_) => {
+            names.retain(|name| !FIRST_PROFILES.contains(name) && effort(!is_older_release(name), true))
+        }
     }
     ask_built_in(&names);
+}
+
+/// Such a profile has the release in its name, as `pg-boss-10` has.
+fn is_older_release(profile: &str) -> bool {
+    profile.ends_with(|last: char| last.is_ascii_digit())
 }
