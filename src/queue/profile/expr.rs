@@ -239,6 +239,7 @@ impl<'a> WorkTable<'a> {
     }
 
     /// Whether a lease that expires leaves a trace in the row.
+    #[cfg(feature = "internals")]
     pub fn counts_crashes(self) -> bool {
         self.layout.has(Role::Expiries)
             || self.layout.has(Role::Attempts) && self.attempts_count() == AttemptsCount::Claims
