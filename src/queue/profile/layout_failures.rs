@@ -8,7 +8,7 @@ use super::layout_sql::{LayoutSql, Rule, any};
 use super::library::RowSource;
 use super::shape::Kind;
 use super::vocabulary::usual_words;
-use crate::model::JobState;
+use crate::model::{JobState, Repeater};
 use crate::text::quote_literal;
 
 /// Up to this many rows, a state may be read without an index.
@@ -25,17 +25,20 @@ impl LayoutSql<'_> {
     }
 
     /// Earlier claims that left no error had no result. If a claim may clear the error, a job that was put off has probably failed.
+    /// Where that doesn't show either, a few attempts may be healthy retries.
     pub(in crate::queue) fn lost_runs(self, may_clear_error: bool) -> Option<String> {
         if self.layout.has(Role::Expiries) || self.layout.attempts_count == Some(AttemptsCount::Failures) {
             return None;
         }
         let attempts = self.column(Role::Attempts).filter(|column| column.kind.is_number())?.sql();
         let mut has_failed = self.has_error()?;
-        if may_clear_error
-            && let Some(due) = self.time(Role::RunAt)
-            && let Some(created) = self.time(Role::CreatedAt)
-        {
-            has_failed += &format!(" or {due} - interval '1 second' > {created}");
+        if may_clear_error {
+            has_failed += &match (self.time(Role::RunAt), self.time(Role::CreatedAt)) {
+                (Some(due), Some(created)) if due != created => {
+                    format!(" or {due} - interval '1 second' > {created}")
+                }
+                _ => format!(" or {attempts} < {}", Repeater::ATTEMPTS),
+            };
         }
         Some(format!("case when ({has_failed}) is not true then {attempts} - 1 end"))
     }
