@@ -77,7 +77,12 @@ fn secure() -> &'static Secure {
         let admin = server.conninfo("postgres");
         std::thread::spawn(move || {
             let rt = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            rt.block_on(async { run(&support::connect(&admin).await, ROLES).await });
+            rt.block_on(async {
+                let client = support::connect(&admin).await;
+                run(&client, ROLES).await;
+                // A migration would wait for the other tests' reads.
+                run(&client, "create database to_migrate").await;
+            });
         })
         .join()
         .unwrap();
@@ -387,7 +392,7 @@ fn sslrootcert_system_uses_the_system_trust_store() {
 #[test]
 fn an_applications_ssl_switch_checks_the_server_against_the_systems_roots() {
     let s = secure();
-    let at = format!("postgres:{PASSWORD}@127.0.0.1:{}/postgres", s.port);
+    let at = format!("postgres:{PASSWORD}@127.0.0.1:{}/to_migrate", s.port);
     for string in [format!("ecto://{at}?ssl=true"), format!("postgres://{at}?ssl=1")] {
         let migrate = |more: &str, system: &str| {
             program::run(&["migrate", &format!("{string}{more}")], &[("SSL_CERT_FILE", system)], "")
@@ -401,11 +406,7 @@ fn an_applications_ssl_switch_checks_the_server_against_the_systems_roots() {
         for ran in
             [migrate("", &s.root), migrate(&own_root, &s.other), migrate("&sslmode=require", &s.other)]
         {
-            // Other tests read this database, so a migration may have to wait for them.
-            assert!(
-                ran.code == 0 && ran.err.lines().all(|line| line.contains("waiting for pid")),
-                "{ran:?}"
-            );
+            assert_eq!((ran.code, ran.err.as_str()), (0, ""), "{ran:?}");
         }
         // A root that was named replaces the system's.
         assert_eq!(migrate(&format!("&sslrootcert={}", s.other), &s.root).code, 1);
