@@ -5,7 +5,7 @@ use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::harm::Excuse;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
-use crate::diagnosis::leases::uncompared::longest_suspected_run;
+use crate::diagnosis::leases::uncompared::DoubtfulRun;
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
@@ -443,12 +443,15 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
 /// `None` only if each run is short, or within a limit of its own. A stuck one may not have raised its alert yet.
 fn doubt_about_runs(facts: Facts<'_>) -> Option<String> {
     let mut judge = LeaseJudge::new(facts);
-    let mut uncompared = Vec::new();
+    let mut doubtful = Vec::new();
     for lease in facts.leases() {
         match judge.standing(lease) {
             Standing::Orphaned(_) => return Some("a job has lost its worker".to_owned()),
             Standing::Long(_) => return Some("a job runs long".to_owned()),
-            _ => uncompared.extend(judge.uncompared_s(lease).map(|seconds| (lease, seconds))),
+            _ => {}
+        }
+        if let Some(seconds) = judge.uncompared_s(lease).or_else(|| judge.suspected_s(lease)) {
+            doubtful.push(DoubtfulRun { lease, seconds });
         }
     }
     let roster = facts.roster();
@@ -460,9 +463,6 @@ fn doubt_about_runs(facts: Facts<'_>) -> Option<String> {
             return Some(format!("job {}'s worker may have gone: {why}", lease.id));
         }
     }
-    let Some((lease, seconds)) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
-        return longest_suspected_run(facts).map(|run| format!("a job was {}", run.describe()));
-    };
-    let has = if lease.since.is_some() || lease.run.is_start_seen { "has" } else { "may have" };
-    Some(format!("a job {has} run for {}, usual time unknown", age(seconds)))
+    let longest = doubtful.into_iter().max_by(|a, b| a.seconds.total_cmp(&b.seconds))?;
+    Some(format!("a job {}", longest.describe()))
 }

@@ -7,13 +7,13 @@ use crate::diagnosis::leases::rescue::Takeover;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
-use crate::diagnosis::leases::uncompared::{longest_suspected_run, uncompared_runs};
+use crate::diagnosis::leases::uncompared::{suspected_runs, uncompared_runs};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::workers::words::how_likely_gone;
 use crate::diagnosis::words;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{Lease, WorkerEvidence, WorkerStatus};
-use crate::text::{age, counted};
+use crate::text::age;
 
 finding! {
     name: "job-runs-long",
@@ -70,10 +70,6 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         }
         return Judged::good("none");
     };
-    let others = match long.len() - 1 {
-        0 => String::new(),
-        others => format!(" · and {}", s.quality_of_leases().counted(others as u64, "other job")),
-    };
     let is_beyond_limit = long.iter().any(|(_, run)| !matches!(run.limit.basis, Basis::OwnPast { .. }));
     let has_lasted = long.iter().any(|(_, run)| run.seconds >= STOPPED_AFTER_S);
     let is_ripe = is_beyond_limit || has_lasted || facts.waits().latest.is_late();
@@ -89,11 +85,18 @@ fn judge_leases(facts: Facts<'_>) -> Judged {
         judged.case.ripe_in_s.take_if(|ripe_in_s| takeover.in_s < *ripe_in_s as f64);
         evidence.insert(usize::from(!takeover.is_soon()), takeover.describe());
     }
-    evidence.push(words::describe_job(lease) + &others);
+    evidence.push(words::describe_job(lease) + &and_others(facts, long.len() - 1));
     evidence.extend(restart_advice(facts, &stuck).filter(|_| is_ripe));
     let detail = evidence.join(" · ");
     judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
     with_cause(facts, judged, &stuck)
+}
+
+fn and_others(facts: Facts<'_>, others: usize) -> String {
+    if others == 0 {
+        return String::new();
+    }
+    format!(" · and {}", facts.sample.quality_of_leases().counted(others as u64, "other job"))
 }
 
 /// Stuck jobs explain the late ones only in their own named queue.
@@ -136,9 +139,12 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
 
 /// It's pending until the job ends, or has been watched for long enough.
 fn judge_suspected(facts: Facts<'_>) -> Option<Judged> {
-    let run = longest_suspected_run(facts)?;
-    let judged = Judged { title: Some("a job may be stuck"), ..Judged::bad(counted(1, "job")) };
-    let detail = format!("{} · {}", run.describe(), words::describe_job(run.lease));
+    let runs = suspected_runs(facts);
+    let run = runs.first()?;
+    let jobs = facts.sample.quality_of_leases().counted(runs.len() as u64, "job");
+    let judged = Judged { title: Some("a job may be stuck"), ..Judged::bad(jobs) };
+    let job = words::describe_job(run.lease);
+    let detail = format!("it {} · {job}{}", run.describe(), and_others(facts, runs.len() - 1));
     Some(judged.pending_until(false).blaming(Culprit::of_lease(run.lease)).because(detail))
 }
 
@@ -254,7 +260,8 @@ mod tests {
         for sample in [late_look(1, 0, Some(0.1)), late_look(2, 3, Some(0.1)), late_look(1, 3, None)] {
             let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
             assert_eq!((verdict.name, verdict.level), ("job-runs-long", Level::Ok), "{verdict:?}");
-            assert!(verdict.is_pending && verdict.detail.contains("up to 6m"), "{verdict:?}");
+            assert!(verdict.is_pending, "{verdict:?}");
+            assert!(verdict.detail.contains("may have run for 6m"), "{verdict:?}");
             assert_eq!(stuck_jobs(&sample), 0);
         }
     }
@@ -262,6 +269,17 @@ mod tests {
     #[test]
     fn the_last_job_of_a_backlog_is_not_suspected() {
         let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&late_look(1, 3, Some(360.0)));
-        assert!(verdict.level == Level::Ok && !verdict.is_pending, "{verdict:?}");
+        assert_eq!((verdict.level, verdict.is_pending), (Level::Ok, false), "{verdict:?}");
+    }
+
+    #[test]
+    fn each_suspected_job_is_counted() {
+        let mut sample = late_look(1, 3, None);
+        let first = sample.leases.current().unwrap()[0].clone();
+        let leases = ["7", "8", "9"].map(|id| Lease { id: id.to_owned(), ..first.clone() });
+        sample.counts.running = Reading::exact(3, sample.taken_at);
+        sample.leases = Reading::exact(leases.to_vec(), sample.taken_at);
+        let verdict = Watch::new(Thresholds::default(), 30.0).diagnose(&sample);
+        assert!(verdict.detail.contains("and 2 other jobs"), "{verdict:?}");
     }
 }

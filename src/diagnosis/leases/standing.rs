@@ -155,12 +155,14 @@ impl<'a> LeaseJudge<'a> {
         {
             return None;
         }
-        let mut start = lease.known_start();
-        if lease.since.is_none() && !lease.run.is_start_seen {
-            start = start.into_iter().chain(lease.run.not_before).min();
-        }
-        let seconds = (self.facts.sample.taken_at - start?).as_seconds_f64();
-        (seconds > self.shortest_long_s).then_some(seconds)
+        self.possible_run_s(lease).filter(|seconds| *seconds > self.shortest_long_s)
+    }
+
+    /// The length of a run since its start, or else since the earliest time that its row allows.
+    fn possible_run_s(&self, lease: &Lease) -> Option<f64> {
+        let hint = lease.run.not_before.filter(|_| !lease.is_start_known());
+        let start = lease.known_start().into_iter().chain(hint).min()?;
+        Some((self.facts.sample.taken_at - start).as_seconds_f64())
     }
 
     fn long_run(&mut self, lease: &'a Lease) -> Option<LongRun> {
@@ -206,10 +208,10 @@ impl<'a> LeaseJudge<'a> {
         let facts = self.facts;
         // Behind a backlog, an old job may have started just now.
         let has_backlog = facts.waits().longest_s > facts.limits.oldest_ready_s;
-        if lease.is_start_known() || has_backlog {
+        if lease.is_start_known() || lease.run.not_before.is_none() || has_backlog {
             return None;
         }
-        let seconds = (facts.sample.taken_at - lease.run.not_before?).as_seconds_f64();
+        let seconds = self.possible_run_s(lease)?;
         let seen_wait_s = facts.flow_of(&lease.job_type).longest_wait_s.unwrap_or(0.0);
         let waited_s = seen_wait_s.max(facts.wait_limit(Some(&lease.job_type)));
         (seconds > allowed_s + waited_s).then_some(seconds)

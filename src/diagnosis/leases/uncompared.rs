@@ -24,27 +24,33 @@ pub(in crate::diagnosis) fn uncompared_runs(facts: Facts<'_>) -> Vec<&Lease> {
     leases
 }
 
-/// A run that's too long only if it began as early as its row allows.
-pub(in crate::diagnosis) struct SuspectedRun<'a> {
+/// A run that nothing shows to be healthy, and the longest that it can have lasted.
+pub(in crate::diagnosis) struct DoubtfulRun<'a> {
     pub lease: &'a Lease,
-    seconds: f64,
+    pub seconds: f64,
 }
 
-impl SuspectedRun<'_> {
+impl DoubtfulRun<'_> {
+    /// `may have run for 6m02s; no start is recorded`.
     pub(in crate::diagnosis) fn describe(&self) -> String {
-        format!("held for up to {}; no start is recorded", age(self.seconds))
-    }
-}
-
-pub(in crate::diagnosis) fn longest_suspected_run(facts: Facts<'_>) -> Option<SuspectedRun<'_>> {
-    let mut judge = LeaseJudge::new(facts);
-    let mut longest: Option<SuspectedRun<'_>> = None;
-    for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
-        if let Some(seconds) = judge.suspected_s(lease)
-            && longest.as_ref().is_none_or(|longest| seconds > longest.seconds)
-        {
-            longest = Some(SuspectedRun { lease, seconds });
+        let time = age(self.seconds);
+        if self.lease.is_start_known() {
+            format!("has run for {time}, usual time unknown")
+        } else {
+            format!("may have run for {time}; no start is recorded")
         }
     }
-    longest
+}
+
+/// The runs that are too long only if they began as early as their rows allow. The longest comes first.
+pub(in crate::diagnosis) fn suspected_runs(facts: Facts<'_>) -> Vec<DoubtfulRun<'_>> {
+    let mut judge = LeaseJudge::new(facts);
+    let mut runs = Vec::new();
+    for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
+        if let Some(seconds) = judge.suspected_s(lease) {
+            runs.push(DoubtfulRun { lease, seconds });
+        }
+    }
+    runs.sort_by(|a, b| b.seconds.total_cmp(&a.seconds));
+    runs
 }

@@ -10,6 +10,7 @@ use crate::diagnosis::findings::{
 use crate::diagnosis::leases::rescue::about_rescue;
 use crate::diagnosis::leases::second_run;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::diagnosis::leases::uncompared::DoubtfulRun;
 use crate::diagnosis::rule::finding::{StopsClaims, Verdict};
 use crate::diagnosis::rule::remedy::can_run_overdue;
 use crate::diagnosis::rule::since::Since;
@@ -191,7 +192,8 @@ fn explain_hindrance(job: &JobFacts, facts: Facts<'_>) -> Option<Why> {
 
 fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
     let lease = lease_of(job, facts);
-    let mut why = match LeaseJudge::new(facts).standing(&lease) {
+    let mut judge = LeaseJudge::new(facts);
+    let mut why = match judge.standing(&lease) {
         Standing::Orphaned(death) => explain_abandoned(&lease, Some(death), facts),
         Standing::Expired => explain_abandoned(&lease, None, facts),
         standing => explain_locked(&lease, standing, facts),
@@ -201,6 +203,9 @@ fn explain_running(job: &JobFacts, facts: Facts<'_>) -> Why {
     } else if let Some(text) = second_run::seen(facts, &lease).or_else(|| second_run::suspected(facts, job))
     {
         why.text += &format!(" · it {text}");
+    }
+    if let Some(seconds) = judge.suspected_s(&lease) {
+        why.text += &format!(" · it {}", DoubtfulRun { lease: &lease, seconds }.describe());
     }
     why
 }

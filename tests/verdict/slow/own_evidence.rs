@@ -37,7 +37,7 @@ async fn updated_at_counts_only_if_the_application_sets_it() {
     assert!(said.contains("held for") && said.contains("usually up to 3.0s"), "{said}");
     own.execute("update upload_jobs set updated_at = created_at").await;
     let said = verdict(&own);
-    assert!(said.contains("held for up to") && said.contains("may be stuck"), "{said}");
+    assert!(said.contains("may have run for") && said.contains("may be stuck"), "{said}");
 
     let profile = own.profile(&own.ok(&["profile", "suggest", "upload_jobs"]));
     own.ok(&["job", "release", "51", "--live", "--yes", "--profile", &profile]);

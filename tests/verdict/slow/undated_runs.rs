@@ -32,6 +32,17 @@ async fn a_job_that_was_due_minutes_ago_is_named_with_and_without_finished_jobs(
 }
 
 #[tokio::test]
+async fn the_last_job_of_a_backlog_is_no_alarm_where_successes_are_deleted() {
+    let scene = Scene::new(QUEUE, &running("6 min", "6 min", 1)).await;
+    let checked = scene.run(&["check", "--table", "work_queue"]);
+    assert_eq!(checked.code, 0, "{checked:?}");
+    // It can't be told from one that hangs, so both commands state the doubt.
+    for said in [checked.out, scene.run(&["job", "1", "--table", "work_queue"]).out] {
+        assert!(said.contains("may have run for"), "{said}");
+    }
+}
+
+#[tokio::test]
 async fn a_job_that_was_claimed_again_is_not_called_stuck_for_its_earlier_run() {
     let scene = Scene::new(QUEUE, &format!("{FIFTY_QUICK_JOBS}{}", running("6 min", "6 min", 2))).await;
     let page = scene.run(&["job", "51", "--table", "work_queue"]).out;
@@ -47,6 +58,18 @@ async fn a_third_claim_without_a_failure_has_lost_two_runs() {
     // This one was put off after each failure, and its claim has cleared the error.
     let line = check(QUEUE, &running("4 min", "1 s", 3)).await;
     assert!(line.starts_with("PGWAKE OK") && !line.contains("coming back"), "{line}");
+}
+
+#[tokio::test]
+async fn a_few_retries_are_no_lost_runs_where_no_time_shows_a_failure() {
+    for column in ["run_at", "created_at"] {
+        let without =
+            |attempts| format!("{} alter table work_queue drop {column}", running("1 s", "1 s", attempts));
+        let line = check(QUEUE, &without(3)).await;
+        assert!(line.starts_with("PGWAKE OK") && !line.contains("coming back"), "{column}: {line}");
+        let line = check(QUEUE, &without(12)).await;
+        assert!(line.contains("coming back"), "{column}: {line}");
+    }
 }
 
 #[tokio::test]
