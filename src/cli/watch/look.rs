@@ -168,7 +168,9 @@ async fn connect(options: &Options, setup: Setup, start: Start) -> Result<Sample
 }
 
 fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
-    if progress.lasted + progress.next_takes_at_best <= LONGEST_LOOK && awaits_answers(watch) {
+    // Some reads are made only once the first pass has shown a need, however slow that pass was.
+    let has_time = progress.passes == 1 || progress.lasted + progress.next_takes_at_best <= LONGEST_LOOK;
+    if has_time && awaits_answers(watch) {
         return false;
     }
     if depth == Depth::Findings && watch.newest().all(is_at_rest) {
@@ -231,6 +233,21 @@ mod tests {
     use chrono::DateTime;
 
     use super::*;
+    use crate::config::Thresholds;
+
+    #[test]
+    fn a_slow_first_pass_does_not_end_a_look_that_awaits_an_answer() {
+        let mut sample = Sample::empty("jobs", DateTime::UNIX_EPOCH);
+        sample.counts.ready = Reading::exact(0, sample.taken_at);
+        sample.counts.running = Reading::exact(0, sample.taken_at);
+        let mut watch: Watch = Watch::new(Thresholds::default(), 30.0);
+        watch.add_sample(Arc::new(sample), Duration::ZERO);
+        let pass = 2 * LONGEST_LOOK;
+        let first =
+            Progress { passes: 1, lasted: Duration::ZERO, next_takes: pass, next_takes_at_best: pass };
+        assert!(!knows_enough(&watch, Depth::Findings, first));
+        assert!(knows_enough(&watch, Depth::Findings, Progress { passes: 2, lasted: pass, ..first }));
+    }
 
     #[test]
     fn a_rate_that_was_not_read_needs_another_sample() {
