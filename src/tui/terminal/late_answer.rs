@@ -7,11 +7,10 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::{Duration, Instant};
 
-use crossterm::event::{Event, EventStream};
-use futures_util::StreamExt;
-use futures_util::stream::{SelectAll, select_all};
+use crossterm::event::Event;
 use tokio::time::timeout_at;
 
+use super::events::Events;
 use super::input::message;
 use crate::config::keys::Key;
 use crate::tui::state::Msg;
@@ -28,14 +27,13 @@ const SIGNS: &str = "\x1b]\x07\\;:/#rg";
 
 /// The terminal's events, without that answer.
 pub(crate) struct Input {
-    /// The set polls its stream only after a key. A poll without one spins on the lock of crossterm's thread.
-    stream: SelectAll<EventStream>,
+    stream: Events,
     sieve: Sieve,
 }
 
 impl Input {
     pub(crate) fn new() -> Self {
-        Self { stream: select_all([EventStream::new()]), sieve: Sieve::default() }
+        Self { stream: Events::new(), sieve: Sieve::default() }
     }
 
     /// Waits for the colour of the background, which was just asked for. Keys that arrive meanwhile are kept.

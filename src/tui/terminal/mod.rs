@@ -2,6 +2,7 @@
 
 mod background;
 mod capabilities;
+mod events;
 mod frame_rate;
 mod guard;
 mod input;
