@@ -69,7 +69,9 @@ async fn past_the_limit_the_list_says_it_is_cut_and_a_named_queue_is_found() {
                   grant select on all tables in schema pgmq to many_reader";
     sql(&db.connect().await, grants).await;
     let reader = format!("{} user=many_reader", db.conninfo());
-    let check = crate::program::run(&["check", "-d", &reader], &[], "");
+    // A debug build needs two minutes of the processor for a thousand queues, which it shares with the other tests.
+    let patiently = |args: &[&str]| run_within(Duration::from_secs(1_000), args, &[], "");
+    let check = patiently(&["check", "-t", "900s", "-d", &reader]);
     assert_eq!(check.code, 3, "{}", check.err);
     assert!(check.out.starts_with(&format!("PGWAKE UNKNOWN - {cut}")), "{:.300}", check.out);
     for name in ["n1002", "pgmq:n1002"] {
@@ -77,7 +79,7 @@ async fn past_the_limit_the_list_says_it_is_cut_and_a_named_queue_is_found() {
         assert!(check.out.starts_with("PGWAKE CRITICAL - pgmq:n1002: "), "{check:?}");
         assert!(!check.out.contains("is cut"), "{check:?}");
     }
-    let metrics = pgwake(&db, &["metrics", "--once"]);
+    let metrics = patiently(&["metrics", "--once", "-d", &reader]);
     assert_eq!(value(&metrics.out, "pgwake_queues_unlisted"), Some(2.0));
     assert!(metrics.err.contains(cut), "{}", metrics.err);
 }
