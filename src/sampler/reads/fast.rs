@@ -263,6 +263,7 @@ fn collect_evidence(
             _ => server.connections.map(|(_, _, longest)| *longest),
         },
         old_snapshot: match &server.blockers {
+            _ if let Some(why) = memory.readings.low_mark.why_uncounted() => Reading::unknown(why.clone()),
             None if memory.readings.low_mark.awaits_blocker() => Reading::default(),
             None => Reading::exact(memory.readings.low_mark.old_snapshot(), now),
             Some(blockers) => blockers.map(|blockers| {

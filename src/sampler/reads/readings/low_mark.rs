@@ -170,6 +170,7 @@ impl LowMark {
         if found.is_full {
             if found.took.is_some_and(|took| took <= SLOW) {
                 self.dead_rows = DeadRows::Few;
+                self.dead_pages.set_aside();
             }
             if self.dead_rows == DeadRows::Few {
                 self.blocker.set_aside();
@@ -201,6 +202,11 @@ impl LowMark {
     /// Whether to query the VACUUM blockers again.
     pub(in crate::sampler) fn needs_blockers(&self) -> bool {
         self.dead_rows != DeadRows::Few && self.blocker.is_due()
+    }
+
+    /// Why it's unknown whether dead rows make the reads slow.
+    pub(in crate::sampler) fn why_uncounted(&self) -> Option<&Trouble> {
+        self.dead_pages.trouble().filter(|_| self.dead_rows == DeadRows::Few)
     }
 
     /// Whether dead rows were found, and nobody has asked yet what keeps them.
@@ -252,6 +258,16 @@ mod tests {
         let mark = after_reads(900, 40);
         assert_eq!(mark.start(), ReadFrom::default());
         assert!(!mark.is_sick() && mark.old_snapshot().is_none());
+    }
+
+    #[test]
+    fn a_failed_count_leaves_it_unknown_until_a_read_is_quick() {
+        let (mut mark, now) = (after_reads(900, 40), DateTime::UNIX_EPOCH);
+        mark.note_dead_pages(Err(Error::Deadline(SLOW)));
+        assert!(mark.why_uncounted().is_some());
+        let quick = Found { is_full: true, took: Some(SLOW), now, first_ready: None, first_lease: None };
+        mark.update(&quick, Duration::from_secs(1), &Pacer::new(&Default::default()));
+        assert!(mark.why_uncounted().is_none());
     }
 
     #[test]
