@@ -160,9 +160,13 @@ impl<'a> LeaseJudge<'a> {
 
     /// The length of a run since its start, or else since the earliest time that its row allows.
     fn possible_run_s(&self, lease: &Lease) -> Option<f64> {
-        let hint = lease.run.not_before.filter(|_| !lease.is_start_known());
-        let start = lease.known_start().into_iter().chain(hint).min()?;
-        Some((self.facts.sample.taken_at - start).as_seconds_f64())
+        let mut start = lease.known_start();
+        if !lease.is_start_known()
+            && let Some(earliest) = lease.run.not_before
+        {
+            start = Some(start.map_or(earliest, |seen| seen.min(earliest)));
+        }
+        Some((self.facts.sample.taken_at - start?).as_seconds_f64())
     }
 
     fn long_run(&mut self, lease: &'a Lease) -> Option<LongRun> {

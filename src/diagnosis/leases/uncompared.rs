@@ -24,7 +24,7 @@ pub(in crate::diagnosis) fn uncompared_runs(facts: Facts<'_>) -> Vec<&Lease> {
     leases
 }
 
-/// A run that nothing shows to be healthy, and the longest that it can have lasted.
+/// A run that nothing shows to be healthy, and how long it may have lasted.
 pub(in crate::diagnosis) struct DoubtfulRun<'a> {
     pub lease: &'a Lease,
     pub seconds: f64,
