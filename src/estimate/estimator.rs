@@ -442,7 +442,7 @@ impl Estimator {
         let may_have_dead_holder =
             self.wanted.as_ref().is_some_and(|it| it.all_leases) || !sample.has_all_leases();
         Wanted {
-            glimpses: self.runs.wants_glimpses(sample),
+            glimpses: self.runs.wanted_glimpses(sample),
             deaths: self.past.do_deaths_count(),
             row_locks: may_wait_for_locks(last)
                 || sample.ways.holds_by_lock && last.counts.ready.value() > Some(&0),

@@ -74,4 +74,4 @@ pub(crate) use observation::{CancelledJobs, FirstJobs, Inserts, Observation, Ser
 pub(crate) use past::PastRead;
 pub(crate) use releases::Release;
 pub(crate) use runs::MOST_GLIMPSED;
-pub(crate) use wanted::{Lull, Wanted};
+pub(crate) use wanted::{GlimpsePace, Lull, Wanted};

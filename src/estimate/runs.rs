@@ -15,6 +15,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::holder_starts::HolderStarts;
 use super::pace::oldest_in_turn_s;
 use super::slowdown::Slowdown;
+use super::wanted::GlimpsePace;
 use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, JUST_NOW_S, MISSING_IDS, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns, WorkerRows};
 use crate::queue::FirstJob;
@@ -33,6 +34,9 @@ const OLD_AT_ARRIVAL: TimeDelta = TimeDelta::minutes(5);
 const RESCUED_WITHIN: TimeDelta = TimeDelta::seconds(150);
 /// With this many leases, the samples catch enough runs.
 pub(crate) const MOST_GLIMPSED: usize = 50;
+/// For this long, a new watcher reads the leases between samples that are at least `FAR_APART_MS` apart.
+const NEW_WATCHER: TimeDelta = TimeDelta::minutes(5);
+const FAR_APART_MS: u64 = 2_000;
 const MAX_LAPSED: usize = 1_000;
 /// A lease that would have ended this soon after it was last seen has probably expired.
 const MOMENT: TimeDelta = TimeDelta::seconds(2);
@@ -91,26 +95,26 @@ pub(super) struct EndedRun {
     pub last_seen: DateTime<Utc>,
     /// About what share of such runs the samples catch.
     pub seen_share: f64,
+    /// The chance that the samples alone would have caught it. It's 1 unless the leases were read between them, too.
+    pub weight: f64,
     /// Whether it was too long to be missed.
     pub is_long: bool,
     pub is_retry: bool,
 }
 
 impl EndedRun {
-    fn new(run: &Run, sample: &Sample) -> Self {
+    fn new(run: &Run, sample: &Sample, glimpses: u32) -> Self {
         let gap_s =
             (sample.taken_at - run.seen_at).as_seconds_f64().max(sample.cost.interval_ms as f64 / 1e3);
+        // On average, a sample finds a run halfway through.
+        let share = (run.seconds() * 2.0 / gap_s).min(1.0);
         Self {
             id: run.lease.id.clone(),
             job_type: run.lease.job_type.clone(),
             began: run.lease.known_start().unwrap_or(run.seen_at),
             last_seen: run.seen_at,
-            // On average, a sample finds a run halfway through.
-            seen_share: if run.lease.since.is_some() {
-                (run.seconds() * 2.0 / gap_s).min(1.0)
-            } else {
-                1.0
-            },
+            seen_share: if run.lease.since.is_some() { share } else { 1.0 },
+            weight: share.max(1.0 / f64::from(glimpses + 1)),
             is_long: run.seconds() >= gap_s,
             is_retry: run.lease.attempts > Some(1),
         }
@@ -184,6 +188,8 @@ pub(super) struct RunWatch {
     lapsed: HashMap<String, Run>,
     /// Runs that began after the last sample, by the job's id.
     glimpsed: HashMap<String, Run>,
+    /// How often the leases were read since the last sample.
+    glimpses: u32,
     types: BTreeMap<String, TypeRuns>,
     starts: HolderStarts,
     /// When a person last released leases.
@@ -246,13 +252,14 @@ impl RunWatch {
         self.starts.update(sample, is_whole);
         self.was_whole = is_whole;
         self.glimpsed.clear();
+        self.glimpses = 0;
         self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
         self.types.retain(|_, runs| now - runs.last < MEMORY);
         self.remember(sample);
     }
 
-    /// Whether a job lasts while others come and go, and nothing says how long its type takes.
-    pub(super) fn wants_glimpses(&self, sample: &Sample) -> bool {
+    /// Whether jobs come and go, and the samples have caught too few of their runs.
+    pub(super) fn wanted_glimpses(&self, sample: &Sample) -> Option<GlimpsePace> {
         let activity = &sample.activity;
         let is_on_record =
             activity.attempts.value().is_some_and(|all| all.types.iter().any(|of| of.runs > 0));
@@ -263,8 +270,19 @@ impl RunWatch {
             activity.pace.as_ref().is_some_and(|pace| pace.last_progress >= Some(sample.taken_at));
         let is_busy = has_moved || sample.flow.arrived.current() > Some(&0.0);
         if !sample.ways.is_foreign || !self.was_whole || is_on_record || is_costly || !is_busy {
-            return false;
+            return None;
         }
+        if self.has_uncompared_run(sample) {
+            return Some(GlimpsePace::Dense);
+        }
+        let is_new = self.arrived_at.is_some_and(|at| sample.taken_at - at < NEW_WATCHER);
+        let deletes_successes = activity.attempts.current().is_some_and(|all| !all.has_successes);
+        (is_new && deletes_successes && sample.cost.interval_ms >= FAR_APART_MS)
+            .then_some(GlimpsePace::Spread)
+    }
+
+    /// Whether a job lasts, and nothing says how long its type takes.
+    fn has_uncompared_run(&self, sample: &Sample) -> bool {
         self.running.values().any(|run| {
             let job_type = run.lease.job_type.as_str();
             let seen = self.types.get(job_type).and_then(|runs| runs.summary(job_type));
@@ -309,6 +327,7 @@ impl RunWatch {
 
     /// Takes leases that were read between two samples. The next sample shows which of them have ended.
     pub(super) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
+        self.glimpses += 1;
         for mut lease in leases {
             if self.running.contains_key(&lease.id) || self.lapsed.contains_key(&lease.id) {
                 continue;
@@ -316,8 +335,14 @@ impl RunWatch {
             lease.run.first_seen = Some(at);
             lease.run.is_start_seen = true;
             self.starts.add(&lease);
-            let entry = self.glimpsed.entry(lease.id.clone());
-            entry.or_insert(Run { lease, is_orphaned: false, seen_at: at }).seen_at = at;
+            match self.glimpsed.get_mut(&lease.id) {
+                Some(run) if run.lease.is_same_run(&lease) => run.seen_at = at,
+                _ => {
+                    _ = self
+                        .glimpsed
+                        .insert(lease.id.clone(), Run { lease, is_orphaned: false, seen_at: at })
+                }
+            }
         }
     }
 
@@ -389,7 +414,7 @@ impl RunWatch {
             return;
         }
         if !self.is_released(&run) {
-            self.ended.push(EndedRun::new(&run, sample));
+            self.ended.push(EndedRun::new(&run, sample, self.glimpses));
         }
         let runs = self.types.entry(run.lease.job_type.clone()).or_default();
         runs.last = now;
@@ -578,6 +603,36 @@ mod tests {
             }
             assert_eq!(sample.leases.value().unwrap()[0].run.taken_over_after_s.is_none(), has_left);
         }
+    }
+
+    /// The runs that have ended between two samples 5 s apart, if these leases were read in each second between them.
+    fn ended_between(glimpses: [Vec<Lease>; 4]) -> Vec<EndedRun> {
+        let mut watch = RunWatch::default();
+        let mut sample = Sample::empty("jobs", at(0));
+        sample.cost.interval_ms = 5_000;
+        sample.leases = Reading::exact(Vec::new(), at(0));
+        watch.update(&mut sample);
+        for (second, leases) in (1..).zip(glimpses) {
+            watch.add_glimpse(leases, at(second));
+        }
+        sample.taken_at = at(5);
+        sample.leases = Reading::exact(Vec::new(), at(5));
+        watch.update(&mut sample);
+        watch.ended
+    }
+
+    #[test]
+    fn a_short_run_that_one_of_five_reads_has_caught_counts_a_fifth() {
+        let long = || lease(2, 1);
+        let ended = ended_between([vec![lease(1, 1)], vec![long()], vec![long()], vec![long()]]);
+        assert_eq!(Vec::from_iter(ended.iter().map(|run| run.weight)), [0.2, 1.0]);
+    }
+
+    #[test]
+    fn two_attempts_between_two_samples_are_not_one_long_run() {
+        let retry = Lease { attempts: Some(2), ..lease(1, 4) };
+        let ended = ended_between([vec![lease(1, 1)], Vec::new(), Vec::new(), vec![retry]]);
+        assert_eq!(ended[0].began, at(4));
     }
 
     #[test]

@@ -11,10 +11,19 @@ use crate::model::{LockedRows, Sample};
 const LOCK_CHECK_AFTER_S: f64 = 1.0;
 const LONGEST_LULL_S: f64 = 86_400.0;
 
+/// How often the leases are read between two samples.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum GlimpsePace {
+    /// About once a second, which catches the most runs with a number of reads.
+    Spread,
+    /// As often as the budget allows, because a running job needs its usual time now.
+    Dense,
+}
+
 #[derive(Default)]
 pub(crate) struct Wanted {
-    /// The leases between two samples, which might give a running job its usual time.
-    pub glimpses: bool,
+    /// The leases between two samples, which show the runs that leave no row.
+    pub glimpses: Option<GlimpsePace>,
     /// Exact sums of the failed jobs, because a type's deaths may raise a warning.
     pub deaths: bool,
     /// Whether the first due rows are locked.

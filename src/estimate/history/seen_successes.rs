@@ -29,6 +29,8 @@ pub(super) struct SeenRun {
     pub has_succeeded: bool,
     /// About what share of such runs the samples catch.
     pub seen_share: f64,
+    /// See [`EndedRun::weight`].
+    pub weight: f64,
     /// Whether it was too long to be missed.
     pub is_long: bool,
 }
@@ -113,8 +115,8 @@ impl SeenSuccesses {
             if runs.len() == RUNS_OF_A_TYPE {
                 runs.pop_front();
             }
-            let EndedRun { last_seen: at, seen_share, is_long, .. } = run;
-            runs.push_back(SeenRun { at, has_succeeded, seen_share, is_long });
+            let EndedRun { last_seen: at, seen_share, weight, is_long, .. } = run;
+            runs.push_back(SeenRun { at, has_succeeded, seen_share, weight, is_long });
         }
     }
 

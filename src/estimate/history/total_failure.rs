@@ -284,11 +284,12 @@ impl Case {
         let before = Vec::from_iter(self.runs_since(from).filter(|run| run.at <= since));
         let Some(last) = before.iter().map(|run| run.at).max() else { return false };
         let runs = before.len() as f64;
-        let seen_share = before.iter().map(|run| run.seen_share).sum::<f64>() / runs;
+        let sampled_runs: f64 = before.iter().map(|run| run.weight).sum();
+        let seen_share = before.iter().map(|run| run.seen_share * run.weight).sum::<f64>() / sampled_runs;
         // The runs may have become too quick to be seen some time before the failures began.
         let span_s =
             (seconds_between(from, last) * (runs + ROUGHLY) / runs).min(seconds_between(from, since));
-        let seen_jobs = runs / span_s.max(1.0) * window.seconds;
+        let seen_jobs = sampled_runs / span_s.max(1.0) * window.seconds;
         // Beside failures that were there all along, some minutes without a seen success are chance.
         let failed_before = self.failed_since(since - (self.failed[0] - since)) - self.failed_since(since);
         is_as_many(window.jobs, seen_jobs)

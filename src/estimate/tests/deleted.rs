@@ -82,6 +82,35 @@ fn a_type_pages_if_it_fails_as_often_as_it_was_seen_to_succeed() {
     }
 }
 
+/// The rare jobs take 2 s, and the others are too quick to be seen. pgwake has watched that for 40 s.
+fn just_started(seed: u64) -> Model {
+    let mut model = Model::new(Setting { reads_sequence: true, ..with_runs_of(0) }, seed);
+    model.traffic = Traffic { gap_s: 2, workers: 30, rare_one_in: 3, rare_extra_s: 2, tries: 3 };
+    for _ in 0..8 {
+        model.step_by(5);
+    }
+    model
+}
+
+#[test]
+fn a_type_pages_although_the_watcher_had_just_started() {
+    for seed in 0..effort(10, 40) {
+        let mut model = just_started(seed as u64);
+        model.workers = Workers::Fail("rare");
+        watch(&mut model, 8);
+        assert!(model.watcher.pages(), "seed {seed}");
+    }
+}
+
+#[test]
+fn everyday_failures_do_not_page_a_watcher_that_has_just_started() {
+    for seed in 0..effort(4, 40) {
+        let mut model = just_started(seed as u64);
+        model.fails_one_in = Some(3);
+        never_pages(&mut model, 12);
+    }
+}
+
 #[test]
 fn a_queue_pages_although_each_retry_is_a_new_row() {
     for (run_s, tries) in [(0, 1), (0, 3), (3, 3)] {

@@ -13,7 +13,7 @@ use crate::diagnosis::harm::Harm;
 use crate::diagnosis::views::check::{Ranges, check};
 use crate::diagnosis::{Assessment, Diagnosis, Problem};
 use crate::diagnosis::{FINDINGS, Level, Remedy, Watch};
-use crate::estimate::{Estimator, Observation, Wanted};
+use crate::estimate::{Estimator, GlimpsePace, Observation, Wanted};
 use crate::export::metrics::render;
 use crate::model::{Cost, JobState, Limits, LinkState, Reading, Sample, Served, Trouble, WorkerSessions};
 use crate::queue::Ends;
@@ -302,7 +302,16 @@ impl Model {
     }
 
     pub(super) fn step_by(&mut self, seconds: i64) -> Diagnosis {
-        self.world.pass(seconds);
+        let glimpses = self.watcher.estimator.wanted().and_then(|wanted| wanted.glimpses);
+        if glimpses == Some(GlimpsePace::Spread) {
+            for _ in 1..seconds {
+                self.world.pass(1);
+                self.watcher.estimator.add_glimpse(self.world.leases(), at(self.world.now));
+            }
+            self.world.pass(seconds.min(1));
+        } else {
+            self.world.pass(seconds);
+        }
         self.world.delay_s = if self.random.u8(..10) == 0 { 2.5 } else { 0.0 };
         self.watcher.look(&self.world)
     }

@@ -74,8 +74,7 @@ impl World {
     }
 
     /// The first round of a pass.
-    pub(super) fn observation(&self) -> Observation {
-        let now = at(self.now);
+    pub(super) fn leases(&self) -> Vec<Lease> {
         let mut leases = Vec::new();
         for job in self.jobs.iter().filter(|job| job.started.is_some()) {
             leases.push(Lease {
@@ -90,6 +89,12 @@ impl World {
                 ..Lease::default()
             });
         }
+        leases
+    }
+
+    pub(super) fn observation(&self) -> Observation {
+        let now = at(self.now);
+        let leases = self.leases();
         let ready = self.ready();
         let mut types = Vec::new();
         for class in self.classes() {
