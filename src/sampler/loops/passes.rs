@@ -137,7 +137,7 @@ impl Passes {
             read.cost = cost_of(&read.queue);
             let memory = self.memories.entry(read.queue.clone()).or_default();
             let sample = memory.estimator.step(read, &site.setup.thresholds);
-            memory.glimpses.plan(memory.estimator.wanted().and_then(|it| it.glimpses), sample.taken_at);
+            memory.glimpses.plan(memory.estimator.wanted().and_then(|it| it.glimpses));
             let before = memory.calm.ease();
             if may_rest {
                 memory.calm.follow(&sample, &site.setup.thresholds, Instant::now());

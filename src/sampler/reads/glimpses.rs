@@ -3,9 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use chrono::{DateTime, Utc};
-
-use super::server_figures::measure;
+use super::server_figures::measure_and_date;
 use crate::config::Sampling;
 use crate::estimate::{Estimator, GlimpsePace, MOST_GLIMPSED};
 use crate::model::Lease;
@@ -23,39 +21,29 @@ const SPREAD_PAUSE: Duration = Duration::from_millis(870);
 pub(in crate::sampler) struct Glimpses {
     reads_left: u32,
     period_began: Option<Instant>,
-    /// `None` while no reads are wanted.
-    last_sample: Option<LastSample>,
+    /// The least time between two reads. `None` while none are wanted.
+    pause: Option<Duration>,
     leases: Periodic<Vec<Lease>>,
-}
-
-#[derive(Clone, Copy)]
-struct LastSample {
-    /// By the server's clock and by ours.
-    taken_at: DateTime<Utc>,
-    arrived_at: Instant,
-    /// The least time between two reads.
-    pause: Duration,
 }
 
 impl Glimpses {
     /// Follows each sample.
-    pub(in crate::sampler) fn plan(&mut self, wanted: Option<GlimpsePace>, taken_at: DateTime<Utc>) {
-        let pause = match wanted {
-            Some(GlimpsePace::Spread) => SPREAD_PAUSE,
-            Some(GlimpsePace::Dense) => Read::Glimpse.shortest_pause(),
-            None => return self.last_sample = None,
-        };
+    pub(in crate::sampler) fn plan(&mut self, wanted: Option<GlimpsePace>) {
+        self.pause = wanted.map(|pace| match pace {
+            GlimpsePace::Spread => SPREAD_PAUSE,
+            GlimpsePace::Dense => Read::Glimpse.shortest_pause(),
+        });
+        let Some(pause) = self.pause else { return };
         let now = Instant::now();
         if self.period_began.is_none_or(|began| now - began >= PERIOD) {
             self.period_began = Some(now);
             self.reads_left = READS;
         }
-        self.last_sample = Some(LastSample { taken_at, arrived_at: now, pause });
         self.leases.rest(now, pause);
     }
 
     pub(in crate::sampler) fn next_at(&self) -> Option<Instant> {
-        (self.reads_left > 0 && self.last_sample.is_some()).then(|| self.leases.due_at())
+        (self.reads_left > 0 && self.pause.is_some()).then(|| self.leases.due_at())
     }
 
     /// A read that fails is the last of its period. The next pass reports the error.
@@ -67,17 +55,19 @@ impl Glimpses {
         sampling: &Sampling,
         pacer: &Pacer,
     ) {
-        let Some(last) = self.last_sample else { return };
+        let Some(pause) = self.pause else { return };
         let reads_left = std::mem::take(&mut self.reads_left);
-        let (leases, took_ms) =
-            measure(session, sampling.probe_timeout, queue.leases(session, MOST_GLIMPSED as i64)).await;
-        let took = Duration::from_secs_f64(took_ms / 1e3);
-        if let Ok(leases) = self.leases.keep_timed(pacer, Read::Glimpse, took, leases) {
-            estimator.add_glimpse(std::mem::take(leases), last.taken_at + last.arrived_at.elapsed());
+        let read = queue.leases(session, MOST_GLIMPSED as i64);
+        let (leases, timing) = measure_and_date(session, sampling.probe_timeout, read).await;
+        let took = Duration::from_secs_f64(timing.took_ms / 1e3);
+        if let Ok(leases) = self.leases.keep_timed(pacer, Read::Glimpse, took, leases)
+            && let Some(at) = timing.began
+        {
+            estimator.add_glimpse(std::mem::take(leases), at);
             self.reads_left = reads_left.saturating_sub(1);
             let now = Instant::now();
-            if self.leases.due_at() < now + last.pause {
-                self.leases.rest(now, last.pause);
+            if self.leases.due_at() < now + pause {
+                self.leases.rest(now, pause);
             }
         }
     }

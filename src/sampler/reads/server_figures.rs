@@ -113,6 +113,23 @@ pub(in crate::sampler) async fn measure<T>(
     probe: Duration,
     run: impl Future<Output = T>,
 ) -> (T, f64) {
+    let (done, timing) = measure_and_date(session, probe, run).await;
+    (done, timing.took_ms)
+}
+
+/// By the server's clock.
+pub(super) struct Timing {
+    /// `None` if the clock couldn't be read.
+    pub began: Option<DateTime<Utc>>,
+    pub took_ms: f64,
+}
+
+/// Like [`measure`], and also says when `run` began.
+pub(super) async fn measure_and_date<T>(
+    session: &Session,
+    probe: Duration,
+    run: impl Future<Output = T>,
+) -> (T, Timing) {
     // Statements that run before the first clock or after the second are neither timed nor subtracted.
     let clock = async || (queue::server_now(session).await, session.lock_timeouts());
     let last_clock = async {
@@ -122,8 +139,9 @@ pub(in crate::sampler) async fn measure<T>(
     let ((began, timeouts_before), done, (ended, timeouts)) = join!(biased; clock(), run, last_clock);
     let waited = lock_limit(probe) * timeouts.wrapping_sub(timeouts_before);
     // Zero is a safe default: if the clock can't be read, the pass fails anyway.
-    let worked = began.and_then(|began| Ok(ended? - began)).unwrap_or_default();
-    (done, (worked.as_seconds_f64() - waited.as_secs_f64()).max(0.0) * 1e3)
+    let began = began.ok();
+    let worked = began.and_then(|began| Some(ended.ok()? - began)).unwrap_or_default();
+    (done, Timing { began, took_ms: (worked.as_seconds_f64() - waited.as_secs_f64()).max(0.0) * 1e3 })
 }
 
 /// Sets the statement and lock timeouts, in milliseconds. Also makes the planner avoid bitmap and sequential
