@@ -206,7 +206,7 @@ impl LowMark {
 
     /// Why it's unknown whether dead rows make the reads slow.
     pub(in crate::sampler) fn why_uncounted(&self) -> Option<&Trouble> {
-        self.dead_pages.trouble().filter(|_| self.dead_rows == DeadRows::Few)
+        if self.dead_rows == DeadRows::Few { self.dead_pages.trouble() } else { None }
     }
 
     /// Whether dead rows were found, and nobody has asked yet what keeps them.
@@ -262,7 +262,8 @@ mod tests {
 
     #[test]
     fn a_failed_count_leaves_it_unknown_until_a_read_is_quick() {
-        let (mut mark, now) = (after_reads(900, 40), DateTime::UNIX_EPOCH);
+        let mut mark = after_reads(900, 40);
+        let now = DateTime::UNIX_EPOCH;
         mark.note_dead_pages(Err(Error::Deadline(SLOW)));
         assert!(mark.why_uncounted().is_some());
         let quick = Found { is_full: true, took: Some(SLOW), now, first_ready: None, first_lease: None };
