@@ -34,8 +34,9 @@ const OLD_AT_ARRIVAL: TimeDelta = TimeDelta::minutes(5);
 const RESCUED_WITHIN: TimeDelta = TimeDelta::seconds(150);
 /// With this many leases, the samples catch enough runs.
 pub(crate) const MOST_GLIMPSED: usize = 50;
-/// For this long, a new watcher reads the leases between samples that are at least `FAR_APART_MS` apart.
+/// Within this time, a new watcher reads the leases `FIRST_GLIMPSES` times between samples that are `FAR_APART_MS` apart or more.
 const NEW_WATCHER: TimeDelta = TimeDelta::minutes(5);
+const FIRST_GLIMPSES: u64 = 150;
 const FAR_APART_MS: u64 = 2_000;
 const MAX_LAPSED: usize = 1_000;
 /// A lease that would have ended this soon after it was last seen has probably expired.
@@ -93,7 +94,7 @@ pub(super) struct EndedRun {
     pub job_type: String,
     pub began: DateTime<Utc>,
     pub last_seen: DateTime<Utc>,
-    /// About what share of such runs the samples catch.
+    /// About what share of such runs the samples catch. Without a start, it's the most that they can catch.
     pub seen_share: f64,
     /// The chance that the samples alone would have caught it. It's 1 unless the leases were read between them, too.
     pub weight: f64,
@@ -190,6 +191,8 @@ pub(super) struct RunWatch {
     glimpsed: HashMap<String, Run>,
     /// How often the leases were read since the last sample.
     glimpses: u32,
+    /// The same since pgwake arrived.
+    all_glimpses: u64,
     types: BTreeMap<String, TypeRuns>,
     starts: HolderStarts,
     /// When a person last released leases.
@@ -258,7 +261,7 @@ impl RunWatch {
         self.remember(sample);
     }
 
-    /// Whether jobs come and go, and the samples have caught too few of their runs.
+    /// How often to read the leases until the next sample, where jobs come and go and leave no record of their runs.
     pub(super) fn wanted_glimpses(&self, sample: &Sample) -> Option<GlimpsePace> {
         let activity = &sample.activity;
         let is_on_record =
@@ -275,7 +278,8 @@ impl RunWatch {
         if self.has_uncompared_run(sample) {
             return Some(GlimpsePace::Dense);
         }
-        let is_new = self.arrived_at.is_some_and(|at| sample.taken_at - at < NEW_WATCHER);
+        let is_new = self.all_glimpses < FIRST_GLIMPSES
+            && self.arrived_at.is_some_and(|at| sample.taken_at - at < NEW_WATCHER);
         let deletes_successes = activity.attempts.current().is_some_and(|all| !all.has_successes);
         (is_new && deletes_successes && sample.cost.interval_ms >= FAR_APART_MS)
             .then_some(GlimpsePace::Spread)
@@ -328,6 +332,7 @@ impl RunWatch {
     /// Takes leases that were read between two samples. The next sample shows which of them have ended.
     pub(super) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
         self.glimpses += 1;
+        self.all_glimpses += 1;
         for mut lease in leases {
             if self.running.contains_key(&lease.id) || self.lapsed.contains_key(&lease.id) {
                 continue;
@@ -335,13 +340,12 @@ impl RunWatch {
             lease.run.first_seen = Some(at);
             lease.run.is_start_seen = true;
             self.starts.add(&lease);
-            match self.glimpsed.get_mut(&lease.id) {
-                Some(run) if run.lease.is_same_run(&lease) => run.seen_at = at,
-                _ => {
-                    _ = self
-                        .glimpsed
-                        .insert(lease.id.clone(), Run { lease, is_orphaned: false, seen_at: at })
-                }
+            if let Some(run) = self.glimpsed.get_mut(&lease.id)
+                && run.lease.is_same_run(&lease)
+            {
+                run.seen_at = at;
+            } else {
+                self.glimpsed.insert(lease.id.clone(), Run { lease, is_orphaned: false, seen_at: at });
             }
         }
     }

@@ -306,7 +306,9 @@ impl Model {
         if glimpses == Some(GlimpsePace::Spread) {
             for _ in 1..seconds {
                 self.world.pass(1);
-                self.watcher.estimator.add_glimpse(self.world.leases(), at(self.world.now));
+                if self.watcher.outages.miss(Read::Leases, self.world.now).is_none() {
+                    self.watcher.estimator.add_glimpse(self.world.leases(), at(self.world.now));
+                }
             }
             self.world.pass(seconds.min(1));
         } else {

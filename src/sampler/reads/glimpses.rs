@@ -11,7 +11,7 @@ use crate::postgres::Session;
 use crate::queue::Queue;
 use crate::sampler::pacer::{Pacer, Periodic, Read};
 
-/// A queue gets this many reads in a period.
+/// A queue gets this many dense reads in a period. The estimator limits the spread ones.
 const READS: u32 = 150;
 const PERIOD: Duration = Duration::from_secs(300);
 /// It doesn't divide a second, so that the reads don't keep missing jobs that a timer adds.
@@ -21,29 +21,26 @@ const SPREAD_PAUSE: Duration = Duration::from_millis(870);
 pub(in crate::sampler) struct Glimpses {
     reads_left: u32,
     period_began: Option<Instant>,
-    /// The least time between two reads. `None` while none are wanted.
-    pause: Option<Duration>,
+    /// `None` while no reads are wanted.
+    pace: Option<GlimpsePace>,
     leases: Periodic<Vec<Lease>>,
 }
 
 impl Glimpses {
     /// Follows each sample.
     pub(in crate::sampler) fn plan(&mut self, wanted: Option<GlimpsePace>) {
-        self.pause = wanted.map(|pace| match pace {
-            GlimpsePace::Spread => SPREAD_PAUSE,
-            GlimpsePace::Dense => Read::Glimpse.shortest_pause(),
-        });
-        let Some(pause) = self.pause else { return };
+        self.pace = wanted;
+        let Some(pace) = wanted else { return };
         let now = Instant::now();
         if self.period_began.is_none_or(|began| now - began >= PERIOD) {
             self.period_began = Some(now);
             self.reads_left = READS;
         }
-        self.leases.rest(now, pause);
+        self.leases.rest(now, least_pause(pace));
     }
 
     pub(in crate::sampler) fn next_at(&self) -> Option<Instant> {
-        (self.reads_left > 0 && self.pause.is_some()).then(|| self.leases.due_at())
+        (self.reads_left > 0 && self.pace.is_some()).then(|| self.leases.due_at())
     }
 
     /// A read that fails is the last of its period. The next pass reports the error.
@@ -55,7 +52,7 @@ impl Glimpses {
         sampling: &Sampling,
         pacer: &Pacer,
     ) {
-        let Some(pause) = self.pause else { return };
+        let Some(pace) = self.pace else { return };
         let reads_left = std::mem::take(&mut self.reads_left);
         let read = queue.leases(session, MOST_GLIMPSED as i64);
         let (leases, timing) = measure_and_date(session, sampling.probe_timeout, read).await;
@@ -64,11 +61,22 @@ impl Glimpses {
             && let Some(at) = timing.began
         {
             estimator.add_glimpse(std::mem::take(leases), at);
-            self.reads_left = reads_left.saturating_sub(1);
+            self.reads_left = match pace {
+                GlimpsePace::Spread => reads_left,
+                GlimpsePace::Dense => reads_left.saturating_sub(1),
+            };
             let now = Instant::now();
+            let pause = least_pause(pace);
             if self.leases.due_at() < now + pause {
                 self.leases.rest(now, pause);
             }
         }
+    }
+}
+
+fn least_pause(pace: GlimpsePace) -> Duration {
+    match pace {
+        GlimpsePace::Spread => SPREAD_PAUSE,
+        GlimpsePace::Dense => Read::Glimpse.shortest_pause(),
     }
 }
