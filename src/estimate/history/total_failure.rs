@@ -292,10 +292,19 @@ impl Case {
         let seen_jobs = sampled_runs / span_s.max(1.0) * window.seconds;
         // Beside failures that were there all along, some minutes without a seen success are chance.
         let failed_before = self.failed_since(since - (self.failed[0] - since)) - self.failed_since(since);
+        let failed = self.failed_since(since);
+        let counted_share = seen_jobs / window.jobs;
+        let would_have_seen = if counted_share * ROUGHLY >= seen_share {
+            failed * seen_share >= WOULD_HAVE_SEEN
+        } else {
+            // Far fewer runs were seen than their lengths suggest: most are quicker, or the table has no starts.
+            // Only their number is left to go by, and that's a rough guess.
+            runs >= WOULD_HAVE_SEEN && failed * counted_share >= WOULD_HAVE_SEEN * ROUGHLY
+        };
         is_as_many(window.jobs, seen_jobs)
             && window.jobs * ROUGHLY * seen_share >= seen_jobs
-            && self.failed_since(since) * seen_share >= WOULD_HAVE_SEEN
-            && failed_before * ROUGHLY <= self.failed_since(since)
+            && would_have_seen
+            && failed_before * ROUGHLY <= failed
     }
 
     fn still_holds(

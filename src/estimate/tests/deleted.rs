@@ -76,9 +76,35 @@ fn a_type_pages_if_the_runs_of_the_others_explain_the_ids_that_left() {
 
 #[test]
 fn a_type_pages_if_it_fails_as_often_as_it_was_seen_to_succeed() {
-    for (rare_s, tries) in [(3, 1), (3, 3), (8, 3)] {
-        let detail = pages_until_fixed(healthy(with_runs_of(0), rare_s, tries, 1), Workers::Fail("rare"));
-        assert!(detail.contains("every rare job fails"), "{detail}");
+    for lacks_starts in [false, true] {
+        for (rare_s, tries) in [(3, 1), (3, 3), (8, 3)] {
+            let setting = Setting { lacks_starts, ..with_runs_of(0) };
+            let detail = pages_until_fixed(healthy(setting, rare_s, tries, 1), Workers::Fail("rare"));
+            assert!(detail.contains("every rare job fails"), "{detail}");
+        }
+    }
+}
+
+#[test]
+fn a_type_of_short_runs_pages_later_where_leases_have_no_start() {
+    let mut model = healthy(Setting { lacks_starts: true, ..with_runs_of(0) }, 1, 1, 1);
+    model.workers = Workers::Fail("rare");
+    watch(&mut model, 15);
+    keeps_paging(&mut model, 2);
+}
+
+#[test]
+fn new_everyday_failures_do_not_page_a_type_of_which_few_runs_were_seen() {
+    for lacks_starts in [true, false] {
+        let mut model = healthy(Setting { lacks_starts, ..with_runs_of(0) }, 0, 1, 1);
+        for _ in 0..2 {
+            model.setting.run_s = 3;
+            model.step_by(5);
+            model.setting.run_s = 0;
+            never_pages(&mut model, 2);
+        }
+        model.fails_one_in = Some(4);
+        never_pages(&mut model, 12);
     }
 }
 

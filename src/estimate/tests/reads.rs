@@ -83,7 +83,7 @@ impl World {
                 job_type: Class::of(job).name(),
                 named_queue: Class::of(job).queue(),
                 attempts: Some(job.attempts),
-                since: job.started.map(at),
+                since: if self.setting.lacks_starts { None } else { job.started.map(at) },
                 expires: job.started.zip(self.setting.lease_s).map(|(start, seconds)| at(start + seconds)),
                 run: RunClues { due: Some(at(job.due)), ..RunClues::default() },
                 ..Lease::default()

@@ -37,6 +37,8 @@ pub(super) struct Setting {
     /// The library deletes successes after this time, and keeps the failed jobs.
     pub(super) prunes_after_s: Option<i64>,
     pub(super) lacks_end_times: bool,
+    /// Whether a lease says nothing of its start.
+    pub(super) lacks_starts: bool,
     /// Whether only the newest rows by id can be read.
     pub(super) lacks_end_index: bool,
     pub(super) reads_sequence: bool,
