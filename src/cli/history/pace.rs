@@ -2,12 +2,19 @@
 
 use std::time::Duration;
 
-/// A replay may take this long.
+use rustix::time::{ClockId, clock_gettime};
+
+/// A replay may take this long, by [`work_clock`].
 const LONGEST_WAIT: Duration = Duration::from_secs(2);
 /// Its pace is known after this time.
 const KNOWN_AFTER: Duration = Duration::from_millis(300);
 /// So much is replayed, however long that takes.
 const SHORTEST_PAST: Duration = Duration::from_mins(3);
+
+/// The processor time of this thread. By the wall's clock, a busy machine would get a shorter past, and so another verdict.
+pub(super) fn work_clock() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
+}
 
 /// The newest part of `all` that there's time for, if `done` of it took `took`. `None`: go on.
 pub(super) fn shorter_past(all: Duration, done: Duration, took: Duration) -> Option<Duration> {
@@ -36,5 +43,13 @@ mod tests {
         assert_eq!(of_an_hour(300, 500), Some(Duration::from_mins(20)));
         assert_eq!(of_an_hour(5, 500), Some(SHORTEST_PAST));
         assert_eq!(of_an_hour(3_500, 60_000), None, "the rest is quicker than a new start");
+    }
+
+    #[test]
+    fn a_replay_that_only_had_to_wait_for_the_processor_stays_whole() {
+        let began = work_clock();
+        std::thread::sleep(KNOWN_AFTER * 2);
+        let took = work_clock() - began;
+        assert_eq!(shorter_past(Duration::from_hours(1), Duration::from_secs(5), took), None);
     }
 }

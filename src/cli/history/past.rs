@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use chrono::{DateTime, Local, Utc};
 
 use super::folder::Source;
-use super::pace::shorter_past;
+use super::pace::{shorter_past, work_clock};
 use crate::cli::Options;
 use crate::config::Thresholds;
 use crate::diagnosis::Watch;
@@ -220,9 +220,10 @@ impl Past {
             let age = self.age_of(from_ms + stamped.mono_ms);
             // The events before the first sample don't show the pace.
             if since.is_some() && !self.is_shortened {
-                let (began, first_age) = *first.get_or_insert((Instant::now(), age));
+                let (began, first_age) = *first.get_or_insert((work_clock(), age));
                 let all = first_age.saturating_sub(last_age);
-                if let Some(past) = shorter_past(all, first_age.saturating_sub(age), began.elapsed()) {
+                let took = work_clock().saturating_sub(began);
+                if let Some(past) = shorter_past(all, first_age.saturating_sub(age), took) {
                     return Err(Restart::Shorter(last_age + past));
                 }
             }
