@@ -239,6 +239,21 @@ fn a_thousand_jobs_are_a_flood_unless_they_came_in_an_overload() {
 }
 
 #[test]
+fn slow_runs_and_not_a_flood_are_blamed_although_the_growth_is_uneven() {
+    let slow = Runs { slowed: Some(Slowed { run_s: 17.0, usual_s: 0.3 }), ..just_ran("mail") };
+    let with_arrivals = |arrived| {
+        let mut records = pile(1_000, arrived);
+        records.table.pile.grows = Some(false);
+        records.runs = vec![slow.clone()];
+        blame(&records)
+    };
+    let flood = Blame::Flood { job_type: "mail".to_owned() };
+    assert_eq!(with_arrivals(8.0), Blame::Slower(slow.clone()));
+    assert_eq!(with_arrivals(0.0), flood, "they came at once");
+    assert_eq!(with_arrivals(200.0), flood, "the usual runs wouldn't keep up either");
+}
+
+#[test]
 fn a_named_queue_that_stands_does_not_fall_behind_with_its_table() {
     let with_success = |ago_s| {
         let mut records = pile(500, 3.0);

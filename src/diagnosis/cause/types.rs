@@ -139,8 +139,10 @@ pub(super) fn slower(line: Line<'_>) -> Option<Blame> {
     let runs = line.runs().max_by(|a, b| added_s(a).total_cmp(&added_s(b)))?;
     let slowed = runs.slowed.filter(|_| is_busy(line) && !line.drains())?;
     // Giving up a long line wouldn't help if it's there only because the runs are slow.
-    let would_keep_up = line.grows
-        && line.record.pile.rates.is_some_and(|it| it.arrived * slowed.usual_s < it.done * slowed.run_s);
+    // Slow runs end too rarely for `line.grows` to hold in each sample.
+    let would_keep_up = line.record.pile.rates.is_some_and(|rates| {
+        rates.arrived > rates.done && rates.arrived * slowed.usual_s < rates.done * slowed.run_s
+    });
     let is_only_flood = matches!(flood(line), Some(Blame::Flood { job_type })
         if slowed.run_s < WAITS_S || job_type == runs.job_type && !would_keep_up);
     (!is_only_flood).then(|| Blame::Slower(runs.clone()))
